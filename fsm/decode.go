@@ -35,6 +35,7 @@ type decoder struct {
 	commands   []*boardpb.Command
 	room       []*slot
 	used       int // of them
+	steps      stepDecoder
 }
 
 // slot is the memory of one command of the most frequent kinds.
@@ -45,6 +46,7 @@ type slot struct {
 	add     boardpb.Append
 	opAdd   boardpb.Command_Append
 	done    completion
+	work    workBatchSlot
 }
 
 // completion is the memory of a Complete and of its claim. That claim never waits, so the state does not keep it.
@@ -74,10 +76,12 @@ func (d *decoder) release() {
 		s.command.Reset()
 		s.set.Reset()
 		s.add.Reset()
+		s.work.batch.Steps = nil
 		if s.done.op.Complete != nil {
 			s.done = completion{pattern: s.done.pattern}
 		}
 	}
+	d.steps.release()
 	clear(d.commands)
 	if d.used = 0; len(d.room) > slotsKept {
 		d.room, d.commands = slices.Clone(d.room[:slotsKept]), nil // and the others go
@@ -144,6 +148,8 @@ func (d *decoder) command(b []byte, s *slot) bool {
 			c.Incarnation, ok = same(&d.life, f.bytes)
 		case f.is(9, protowire.VarintType):
 			c.Entropy = f.number
+		case f.is(72, protowire.BytesType):
+			c.Op, ok = &s.work.op, d.steps.batch(f.bytes, &s.work)
 		case f.kind == protowire.BytesType && f.num != 9:
 			ok = s.op(f.num, f.bytes)
 		default:
@@ -278,6 +284,10 @@ func (c *completion) decodeNext(b []byte) bool {
 			c.next.Pattern, ok = same(&c.pattern, f.bytes)
 		case f.is(2, protowire.VarintType):
 			c.durationMs, c.next.DurationMs = int64(f.number), &c.durationMs
+		case f.is(6, protowire.VarintType):
+			c.next.MaxAttempts = uint32(f.number)
+		case f.is(7, protowire.VarintType):
+			c.next.TimeLimitMs = int64(f.number)
 		default:
 			return false
 		}

@@ -24,6 +24,7 @@ type machine struct {
 	rest  []string // leases that became free, for claims that wait: more than fit the command's commit
 	room  int      // deadlines that this entry may still look at beside those its commands name
 	scan  int      // and of items that a claim_next may be offered
+	steps board.Steps
 
 	alone  bool // nobody waits for what the commands answer
 	traced bool // but a trace shows it
@@ -53,7 +54,7 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
 	r := m.run(stamp, c)
 	m.serveLocks()
-	return m.deliver(r), nil
+	return m.deliver(c, r), nil
 }
 
 // run takes a command through the stages that all commands share.
@@ -74,16 +75,16 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 }
 
 // deliver completes an answer for whoever waits for it, or returns nil if nobody does.
-func (m *machine) deliver(r *boardpb.Result) *boardpb.Result {
-	if m.alone && !m.traced {
+func (m *machine) deliver(c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
+	if !m.heard() {
 		m.state.ReuseResults()
 		return nil
 	}
-	r.TMs, r.WallMs = m.state.T(), m.state.Wall()
-	if r.Outcome == boardpb.Outcome_OUTCOME_HELD && m.state.AtLevel(state.Level2) {
-		r.RetryAfterMs = state.GraceLeft(m.state.Cluster(), r.ExpiresTMs, r.TMs)
+	if m.explain(r); c.GetWorkBatch() != nil {
+		for _, one := range r.Results {
+			m.explain(one)
+		}
 	}
-	r = board.Explain(r)
 	if m.alone { // as without a trace, which has its own then
 		r = proto.CloneOf(r)
 		m.state.ReuseResults()
@@ -91,6 +92,18 @@ func (m *machine) deliver(r *boardpb.Result) *boardpb.Result {
 		m.state.LeaveResults()
 	}
 	return r
+}
+
+// heard tells whether anybody reads the answers of this entry.
+func (m *machine) heard() bool { return !m.alone || m.traced }
+
+// explain gives an answer its time and its words.
+func (m *machine) explain(r *boardpb.Result) {
+	r.TMs, r.WallMs = m.state.T(), m.state.Wall()
+	if r.Outcome == boardpb.Outcome_OUTCOME_HELD && m.state.AtLevel(state.Level2) {
+		r.RetryAfterMs = state.GraceLeft(m.state.Cluster(), r.ExpiresTMs, r.TMs)
+	}
+	board.Explain(r)
 }
 
 // expire ends what is due: what the command names, then a bounded number of others in
@@ -208,10 +221,15 @@ func (m *machine) onBoard(c *boardpb.Command) *boardpb.Result {
 	}
 	r := m.once(x, c)
 	files.Tell(x, c, r)
-	if s.RetentionDue(c.Board) { // at once, or each completion would need a tick behind it
-		m.expireOn(s.BeginTxn(c.Board, nil), c.Board, []state.Deadline{{Board: c.Board, Kind: state.DeadlineRetention}})
-	}
+	m.retain(c.Board)
 	return r
+}
+
+// retain removes the done items that a board no longer keeps: at once, or each completion would need a tick behind it.
+func (m *machine) retain(name string) {
+	if m.state.RetentionDue(name) {
+		m.expireOn(m.state.BeginTxn(name, nil), name, []state.Deadline{{Board: name, Kind: state.DeadlineRetention}})
+	}
 }
 
 // once answers from the memory of what was done, or does it.
@@ -237,6 +255,9 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		}
 	}
 	r := m.try(x, c)
+	if c.GetWorkBatch() != nil && board.Took(c, r) {
+		return m.workBatch(x, c, r, hash)
+	}
 	r.Rev = x.PendingRev()
 	phase.Audit(x, c, r)
 	files.Count(x, c, r)
@@ -294,6 +315,11 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	if r = cmp.Or(board.Offered(x), board.Permit(c), board.Open(x), board.Outdated(x)); r == nil {
 		r = board.Hooked(c, dispatch(x, c))
 	}
+	return m.conclude(x, c, r, false)
+}
+
+// conclude does what follows from an operation's answer. full says that the answer has no room for a next item.
+func (m *machine) conclude(x *state.Txn, c *boardpb.Command, r *boardpb.Result, full bool) *boardpb.Result {
 	if !board.Took(c, r) {
 		if !planted.Bug("M36") || r.GetFailedOp() == 0 { // the bug: what came before the refused operation stays
 			x.Discard()
@@ -302,7 +328,11 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 		return r
 	}
 	m.rest = board.ServeChanged(x)
-	if o := c.GetComplete(); o.GetNext() != nil {
+	switch o := c.GetComplete(); {
+	case o.GetNext() == nil:
+	case full:
+		board.DeclineAfterComplete(x, o, r)
+	default:
 		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
 	}
 	files.Wake(x)

@@ -187,8 +187,10 @@ func refusedSince(x *state.Txn, w *boardpb.Wait) *boardpb.Result {
 	return refused
 }
 
+const fieldScope = "scope"
+
 func outOfScope(c *boardpb.Credential, what string) *boardpb.Result {
-	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "scope",
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: fieldScope,
 		Message: fmt.Sprintf("the credential %s of %s does not reach %s", c.Id, c.Principal, what)},
 		hint.New("it reaches $scope; an operator makes others: {token-create}", reaches(c)))
 }

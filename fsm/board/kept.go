@@ -143,6 +143,7 @@ const (
 	keptOp
 	keptMerged
 	keptDuplicate
+	keptNotRun // a step of a work batch was refused before it ran
 )
 
 // identityOf is where the answer to a command is remembered; "" if it has no identity.
@@ -165,7 +166,10 @@ func remembered(x *state.Txn, c *boardpb.Command) *boardpb.Kept {
 }
 
 // Remember keeps an answer under the command's identity, if it has one, without any value.
-func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
+func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) { remember(x, r, hash, nil) }
+
+// remember also takes what the steps of a work batch answered.
+func remember(x *state.Txn, r *boardpb.Result, hash [16]byte, steps []byte) {
 	c := x.Command()
 	if c.Seq == 0 && c.IdempotencyKey == "" {
 		return
@@ -176,7 +180,20 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	} else {
 		k = &boardpb.Kept{Id: identityOf(c)}
 	}
-	k.BodyHash, k.KeptTMs = append(k.BodyHash, hash[:]...), x.T()
+	k.BodyHash, k.KeptTMs, k.Steps = append(k.BodyHash, hash[:]...), x.T(), steps
+	summarize(x, r, k)
+	planted.Point("dedupe-insert")
+	if c.Seq > 0 {
+		x.PutAnswer(c.Loop, c.Seq, k)
+	} else {
+		advanceLane(x, k.Id, r)
+		x.PutKept(k)
+	}
+}
+
+// summarize puts into k what recall needs in order to rebuild an answer.
+func summarize(x *state.Txn, r *boardpb.Result, k *boardpb.Kept) {
+	c := x.Command()
 	k.Outcome, k.Code, k.Rev, k.Version, k.Generation = r.Outcome, r.Code, r.Rev, r.Version, r.Generation
 	k.Who, k.Number = cmp.Or(r.Holder, r.Author, r.Incarnation), max(r.Limit, r.Next, r.OldestRev)
 	k.ExpiresTMs, k.Field, k.Got = r.ExpiresTMs, r.Field, r.Got
@@ -214,13 +231,6 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 		k.Field = r.HolderLoop
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		k.ExpiresTMs = x.T() + r.RetryAfterMs
-	}
-	planted.Point("dedupe-insert")
-	if c.Seq > 0 {
-		x.PutAnswer(c.Loop, c.Seq, k)
-	} else {
-		advanceLane(x, k.Id, r)
-		x.PutKept(k)
 	}
 }
 

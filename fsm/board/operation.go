@@ -145,6 +145,10 @@ func (listFinder) byArm(arm any) (*descriptor, any) {
 		return claimOp, o.Claim
 	case *boardpb.Command_Complete:
 		return completeOp, o.Complete
+	case *boardpb.Command_ClaimNext:
+		return claimNextOp, o.ClaimNext
+	case *boardpb.Command_WorkBatch:
+		return workBatchOp, o.WorkBatch
 	}
 	o := reflect.ValueOf(arm).Elem().Field(0).Interface() // protobuf wraps each arm in a struct of one field
 	return descriptorOf(o), o

@@ -14,7 +14,7 @@ var operations = byMessage(
 	loopOpenOp, loopKeepaliveOp, loopCloseOp, executionBeginOp,
 	setOp, appendOp, deleteOp, txnOp, reportConflictOp, invalidateOp, receiptsOp,
 	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
-	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp,
+	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp, workBatchOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
 	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,

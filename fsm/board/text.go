@@ -25,6 +25,8 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 		return r
 	}
 	switch r.Message, r.Hint = explainQueue(r); {
+	case r.Field == boardpb.FieldAnswerFull:
+		r.Message, r.Hint = explainAnswerFull()
 	case r.Message != "":
 	case r.Code != boardpb.Code_CODE_UNSPECIFIED:
 		r.Message, r.Hint = explainCode(r)

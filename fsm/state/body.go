@@ -42,12 +42,13 @@ func (e *encoder) body(c *boardpb.Command) bool {
 		e.optionalField(3, o.Heartbeat.ExtendMs)
 	case *boardpb.Command_Release:
 		e.u64(63)
-		e.textField(1, o.Release.Key)
-		e.numberField(2, o.Release.Generation)
-		e.flagField(3, o.Release.Refund)
-		e.signedField(4, o.Release.RetryAfterMs)
+		e.release(o.Release)
 	case *boardpb.Command_Complete:
+		e.u64(64)
 		e.complete(o.Complete)
+	case *boardpb.Command_WorkBatch:
+		e.u64(72)
+		e.workBatch(o.WorkBatch)
 	default:
 		return false
 	}
@@ -96,8 +97,47 @@ func (e *encoder) claim(o *boardpb.Claim) {
 	e.signedField(8, o.TimeLimitMs)
 }
 
+func (e *encoder) workBatch(o *boardpb.WorkBatch) {
+	e.numberField(1, uint64(len(o.Steps)))
+	for _, step := range o.Steps {
+		e.textField(1, step.Loop)
+		switch o := step.Op.(type) {
+		case *boardpb.WorkStep_Complete:
+			e.u64(2)
+			e.complete(o.Complete)
+		case *boardpb.WorkStep_Fail:
+			e.u64(3)
+			e.fail(o.Fail)
+		case *boardpb.WorkStep_Release:
+			e.u64(4)
+			e.release(o.Release)
+		case *boardpb.WorkStep_ClaimNext:
+			e.u64(5)
+			e.claimNext(o.ClaimNext)
+		}
+		if step.Op != nil {
+			e.u64(0)
+		}
+		e.u64(0)
+	}
+}
+
+func (e *encoder) fail(o *boardpb.Fail) {
+	e.textField(1, o.Key)
+	e.numberField(2, o.Generation)
+	e.textField(3, o.Reason)
+	e.signedField(4, o.RetryAfterMs)
+	e.flagField(5, o.Park)
+}
+
+func (e *encoder) release(o *boardpb.Release) {
+	e.textField(1, o.Key)
+	e.numberField(2, o.Generation)
+	e.flagField(3, o.Refund)
+	e.signedField(4, o.RetryAfterMs)
+}
+
 func (e *encoder) complete(o *boardpb.Complete) {
-	e.u64(64)
 	e.textField(1, o.Key)
 	e.numberField(2, o.Generation)
 	if o.Result != nil {

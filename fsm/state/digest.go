@@ -303,6 +303,7 @@ func (e *encoder) keptBehindID(v *boardpb.Kept) Sum {
 	e.str(v.Field)
 	e.u64(v.Got)
 	e.u64(uint64(v.Failed))
+	e.bytesField(19, v.Steps)
 	return e.sum()
 }
 

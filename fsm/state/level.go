@@ -84,6 +84,7 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Purge":          7,
 	"Command":        170,
 	"Ended":          8,
+	"Kept":           19,
 	"Wait":           15,
 	"Post":           10,
 	"FileSeen":       6,

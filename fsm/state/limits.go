@@ -121,6 +121,7 @@ const (
 	MaxLeaseStates     = 10_000
 	ResultsReserve     = 8       // results of finished items may fill this fraction above the cap
 	MaxTxnValues       = 1 << 20 // bytes of values in the answer to a txn
+	MaxBatchValues     = 1 << 20 // bytes of items in the answer to a work batch, from which its claims grant no more
 	CompactPerWrite    = 1024    // old versions one write may push out of a full board
 
 	DefaultChanges     = boardpb.DefaultChanges // changes kept in a feed, a setting

@@ -177,6 +177,9 @@ func (r *reader) kept(k *boardpb.Kept) {
 	k.Id, k.BodyHash, k.Outcome, k.Code = r.str(), r.bytes(), boardpb.Outcome(r.u64()), boardpb.Code(r.u64())
 	k.Rev, k.Key, k.Version, k.Generation, k.Numbers, k.Who = r.u64(), r.str(), r.u64(), r.u64(), r.u64s(), r.str()
 	k.Number, k.ExpiresTMs, k.Flags, k.KeptTMs, k.Field, k.Got, k.Failed = r.u64(), r.i64(), r.u32(), r.i64(), r.str(), r.u64(), r.u32()
+	if k.Steps = nil; r.has(19) {
+		k.Steps = r.bytes()
+	}
 }
 
 func (r *reader) event(v *boardpb.Event) {

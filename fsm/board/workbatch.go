@@ -1,0 +1,238 @@
+package board
+
+import (
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operation work_batch. Its descriptor decides what concerns all steps. Package fsm then runs them,
+// because each takes a commit of its own.
+var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
+	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
+	check: func(o *boardpb.WorkBatch) *boardpb.Result {
+		switch n := len(o.Steps); {
+		case n == 0:
+			return bad("steps", "a work batch has at least one step")
+		case n > boardpb.MaxWorkSteps:
+			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_TXN, Field: "steps", Got: uint64(n), Limit: boardpb.MaxWorkSteps}
+		}
+		return nil
+	},
+	apply: func(*state.Txn, *boardpb.WorkBatch) *boardpb.Result {
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+	}})
+
+// Steps is the progress of one work batch. Its memory is used again for each step and each batch.
+type Steps struct {
+	batch  *boardpb.Command
+	scoped bool // the caller's credential covers only some keys
+
+	one       boardpb.Command
+	complete  boardpb.Command_Complete
+	fail      boardpb.Command_Fail
+	release   boardpb.Command_Release
+	claimNext boardpb.Command_ClaimNext
+
+	granted int                     // bytes of the items in the answer so far
+	told    map[toldEnding]struct{} // endings in the answer so far
+	summary boardpb.Kept
+	kept    []byte // the summaries of the steps so far
+}
+
+type toldEnding struct {
+	loop, key  string
+	generation uint64
+}
+
+// Begin starts with the work batch that is the Txn's command.
+func (s *Steps) Begin(x *state.Txn) {
+	c := x.Command()
+	s.batch, s.granted, s.told, s.kept = c, 0, nil, s.kept[:0]
+	s.scoped = len(CredentialByID(x.Cluster(), c.Actor.GetCredential()).GetKeys()) > 0
+}
+
+// Command returns a step as the command that it would be alone. It is valid until the next call.
+func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
+	c, one := s.batch, &s.one
+	one.Board, one.Actor, one.IdempotencyKey, one.CallId = c.Board, c.Actor, c.IdempotencyKey, c.CallId
+	one.Loop, one.Seq, one.Floor = cmp.Or(step.GetLoop(), c.Loop), 0, 0
+	if one.Loop == c.Loop { // a seq means nothing in another loop
+		one.Seq, one.Floor = c.Seq, c.Floor
+	}
+	switch o := step.GetOp().(type) {
+	case *boardpb.WorkStep_Complete:
+		s.complete.Complete, one.Op = o.Complete, &s.complete
+	case *boardpb.WorkStep_Fail:
+		s.fail.Fail, one.Op = o.Fail, &s.fail
+	case *boardpb.WorkStep_Release:
+		s.release.Release, one.Op = o.Release, &s.release
+	case *boardpb.WorkStep_ClaimNext:
+		s.claimNext.ClaimNext, one.Op = o.ClaimNext, &s.claimNext
+	default:
+		one.Op = nil
+	}
+	return one
+}
+
+// StepAlone returns a step of a work batch as the command that it would be alone.
+func StepAlone(c *boardpb.Command, step *boardpb.WorkStep) *boardpb.Command {
+	return (&Steps{batch: c}).Command(step)
+}
+
+// CheckStep is Check for a step as a command. It leaves out the envelope, which the step shares with its batch.
+func CheckStep(c *boardpb.Command) *boardpb.Result {
+	switch next := c.GetClaimNext(); {
+	case c.Op == nil:
+		return bad("op", "the step names no operation; give complete, fail, release or claim_next")
+	case c.Loop == "":
+		return bad("loop", "a claim belongs to a loop: open one first")
+	case len(c.Loop) > state.MaxOpaque:
+		return bad("loop", "longer than any id")
+	case next.GetWaitMs() != 0:
+		return bad("wait_ms", "a claim in a work batch does not wait; send it alone")
+	case len(next.GetPattern()) > 2*state.MaxKeyBytes: // the usual refusal would quote it
+		return bad("pattern", "pattern %+q: longer than any pattern", clip(next.Pattern))
+	}
+	op, o := operationOf(c.Op)
+	return firstBad(op.check(o), op.checkWith(c, o))
+}
+
+// Admit refuses the current step for its form or for the scope of the credential, or returns nil.
+func (s *Steps) Admit(cluster *boardpb.ClusterRecord) *boardpb.Result {
+	if r := CheckStep(&s.one); r != nil || !s.scoped {
+		return r
+	}
+	return Admit(cluster, s.one.Actor, reachOf(&s.one))
+}
+
+// LiveLoop refuses a step whose loop is unknown, is another principal's or has ended. Otherwise it returns nil.
+func LiveLoop(x *state.Txn) *boardpb.Result {
+	c := x.Command()
+	if l := x.Loop(c.Loop); l.GetState() != ended && l.GetPrincipal() == state.Principal(c.Actor) {
+		return nil
+	}
+	return cmp.Or(ownLoop(x, c), &boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: c.Loop})
+}
+
+// Full tells that the answer has no room for another item.
+func (s *Steps) Full() bool { return s.granted >= state.MaxBatchValues }
+
+// AnswerFull is the answer to a claim for which the batch's answer has no room.
+func AnswerFull(o *boardpb.ClaimNext) *boardpb.Result {
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: o.Pattern, Field: boardpb.FieldAnswerFull}
+}
+
+// DeclineAfterComplete stands in for ClaimAfterComplete when the batch's answer is full.
+func DeclineAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result) {
+	_, next := admitNext(x, o.Next)
+	if next == nil {
+		next = AnswerFull(o.Next)
+	}
+	next.Rev = x.PendingRev()
+	r.Results = []*boardpb.Result{Explain(next)}
+}
+
+func explainAnswerFull() (message, hint string) {
+	return "nothing was claimed, because the answer to this batch has no room for another item", "claim again in the next batch"
+}
+
+// Touch is Touch for the loop of the current step. The batch's own loop hears of its endings once, in the answer
+// to the whole batch.
+func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
+	c := &s.one
+	l, own := x.Loop(c.Loop), c.Loop == s.batch.Loop
+	if l.GetState() == active && l.LastTMs == x.T() && l.CheckTMs != 0 && l.Floor >= c.Floor && (own || len(l.Untold) == 0) {
+		return // it would change nothing
+	}
+	if Touch(x, r); own {
+		r.Ended = nil
+	}
+	r.Ended = slices.DeleteFunc(r.Ended, func(e *boardpb.Ended) bool {
+		id := toldEnding{c.Loop, e.Key, e.Generation}
+		_, repeated := s.told[id]
+		if s.told == nil {
+			s.told = map[toldEnding]struct{}{}
+		}
+		s.told[id] = struct{}{}
+		return repeated
+	})
+}
+
+// Answered notes what the current step answered. ran is false if Admit or LiveLoop refused it.
+func (s *Steps) Answered(x *state.Txn, r *boardpb.Result, ran bool) {
+	s.granted += itemBytes(r)
+	for _, next := range r.Results {
+		s.granted += itemBytes(next)
+	}
+	k := &s.summary
+	*k = boardpb.Kept{Numbers: k.Numbers[:0]}
+	if ran {
+		summarize(x, r, k)
+	} else {
+		k.Code, k.Rev, k.Field, k.Flags = r.Code, r.Rev, r.Field, keptNotRun
+	}
+	s.kept = appendStep(s.kept, k)
+}
+
+// itemBytes is about what a grant adds to an answer. Every node must count the same, so it asks no encoder.
+func itemBytes(r *boardpb.Result) int {
+	const perPart = 64
+	n := len(r.Value) + len(r.Retried.GetNote())
+	for _, p := range r.Previous {
+		n += perPart + len(p.Reason)
+		for _, ref := range p.PartialRefs {
+			n += len(ref)
+		}
+	}
+	for _, need := range r.Needs {
+		n += perPart + len(need.Key) + len(need.ResultRef)
+	}
+	return n
+}
+
+// Remember keeps the answers of all steps under the batch's identity, and ends the batch. r is its own answer.
+func (s *Steps) Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
+	remember(x, r, hash, s.kept)
+	*s = Steps{kept: s.kept, summary: boardpb.Kept{Numbers: s.summary.Numbers}} // the log entry may go
+}
+
+// recallSteps rebuilds the answer to each step.
+func recallSteps(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	if k.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return
+	}
+	if len(k.Steps) == 0 {
+		*r = boardpb.Result{Code: boardpb.Code_CODE_EXPIRED_REQUEST, Field: "steps", Rev: k.Rev, Replayed: true,
+			Message: "this batch was applied, but the board was restored from a backup without the answers to its steps",
+			Hint:    "read the items to see what became of them"}
+		return
+	}
+	s, kept := new(Steps), stepReader(k.Steps)
+	s.Begin(x)
+	for _, step := range s.batch.GetWorkBatch().Steps {
+		summary := kept.step()
+		x.As(s.Command(step), func() { r.Results = append(r.Results, s.recall(x, summary)) })
+	}
+	if len(kept) > 0 {
+		panic("board: a remembered answer has more results than its batch has steps")
+	}
+}
+
+func (s *Steps) recall(x *state.Txn, k *boardpb.Kept) *boardpb.Result {
+	if r := s.Admit(x.Cluster()); r != nil { // a retry with a narrower credential must not see the item
+		r.Replayed = true
+		return r
+	}
+	r := &boardpb.Result{Code: k.Code, Field: k.Field, Rev: k.Rev, Replayed: true}
+	switch {
+	case k.Flags&keptNotRun == 0:
+		r = recall(x, k)
+		s.Touch(x, r)
+	case k.Field != fieldScope:
+		r.Loop = s.one.Loop
+	}
+	return r
+}

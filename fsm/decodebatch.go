@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// workBatchSlot is the memory of a WorkBatch.
+type workBatchSlot struct {
+	op    boardpb.Command_WorkBatch
+	batch boardpb.WorkBatch
+}
+
+// stepSlot is the memory of one of its steps. A claim by itself uses that of the completion's claim.
+type stepSlot struct {
+	step       boardpb.WorkStep
+	opComplete boardpb.WorkStep_Complete
+	opClaim    boardpb.WorkStep_ClaimNext
+	done       completion
+}
+
+// stepDecoder holds the memory of the steps of an entry, and the ids of the loops that steps named lately.
+type stepDecoder struct {
+	room  []*stepSlot
+	list  []*boardpb.WorkStep // the steps in use; each batch has a part of it
+	loops map[string]string
+}
+
+// loopsKept bounds the ids that a stepDecoder remembers.
+const loopsKept = 4096
+
+func (d *stepDecoder) batch(b []byte, to *workBatchSlot) bool {
+	first := len(d.list)
+	for len(b) > 0 {
+		f, rest, ok := next(b)
+		if !ok || !f.is(1, protowire.BytesType) || len(d.list)-first == boardpb.MaxWorkSteps {
+			return false
+		}
+		if b = rest; len(d.list) == len(d.room) {
+			d.room = append(d.room, new(stepSlot))
+		}
+		s := d.room[len(d.list)]
+		if d.list = append(d.list, &s.step); !d.step(f.bytes, s) && proto.Unmarshal(f.bytes, &s.step) != nil {
+			return false
+		}
+	}
+	to.op.WorkBatch, to.batch.Steps = &to.batch, d.list[first:len(d.list):len(d.list)]
+	return true
+}
+
+// step reads a completion or a claim.
+func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
+	return inOrder(b, func(f field) (ok bool) {
+		switch {
+		case f.is(1, protowire.BytesType):
+			s.step.Loop, ok = d.loop(f.bytes)
+		case f.is(2, protowire.BytesType):
+			s.opComplete.Complete, s.step.Op = &s.done.complete, &s.opComplete
+			ok = s.done.decode(f.bytes)
+		case f.is(5, protowire.BytesType) && s.step.Op == nil:
+			s.opClaim.ClaimNext, s.step.Op = &s.done.next, &s.opClaim
+			ok = s.done.decodeNext(f.bytes)
+		}
+		return ok
+	})
+}
+
+// loop is text for an id that mostly came before: each slot of a worker names its own in every batch.
+func (d *stepDecoder) loop(b []byte) (string, bool) {
+	if id, known := d.loops[string(b)]; known {
+		return id, true
+	}
+	id, ok := text(b)
+	if ok && len(id) <= state.MaxOpaque {
+		if d.loops == nil || len(d.loops) == loopsKept {
+			d.loops = map[string]string{}
+		}
+		d.loops[id] = id
+	}
+	return id, ok
+}
+
+// release takes back the steps of the last entry.
+func (d *stepDecoder) release() {
+	for _, s := range d.room[:len(d.list)] {
+		*s = stepSlot{done: completion{pattern: s.done.pattern}}
+	}
+	if d.list = d.list[:0]; len(d.room) > slotsKept {
+		d.room, d.list = slices.Clone(d.room[:slotsKept]), nil
+	}
+}
