@@ -46,6 +46,11 @@ const closingTime = time.Minute
 // The Result answers the command that ended the lease; it is nil if none did. The error is the first
 // refusal, so both are set if the board refuses a result and Finish then fails, parks or gives back the item.
 func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter time.Duration) (outcome AttemptOutcome, res *boardpb.Result, err error) {
+	ended, res, err := l.finishAttempt(ctx, done, failure, retryAfter)
+	return ended.Outcome, res, err
+}
+
+func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, retryAfter time.Duration) (ended Attempt, res *boardpb.Result, err error) {
 	w := &worker{b: l.loop.b, working: ctx, retryAfter: func(*Lease) time.Duration { return retryAfter }}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	w.stopClaiming() // this is the last item of a worker that drains
@@ -58,8 +63,8 @@ func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter
 			err = refused
 		}
 	}
-	ended, _ := w.finish(ctx, l, done, failure)
-	return ended.Outcome, res, err
+	ended, _ = w.finish(ctx, l, done, failure)
+	return ended, res, err
 }
 
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
@@ -114,14 +119,14 @@ func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
 }
 
 // complete hands in a result, even if the lease seems lost, because the board decides that. Unless the
-// worker drains, the same command claims the next item. If that claim is refused, the slot's own next
-// claim meets the refusal again and deals with it.
+// worker drains or takes batches, the same command claims the next item. If that claim is refused, the slot's
+// own next claim meets the refusal again and deals with it.
 func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ Attempt, next *Lease) {
 	err := w.insist(lease, func(ctx context.Context) (res *boardpb.Result, err error) {
 		if err := checkResultSize(done.Result); err != nil {
 			return nil, err
 		}
-		if w.claiming.Err() != nil || w.opts.LoopPerItem {
+		if w.claiming.Err() != nil || w.opts.LoopPerItem || w.batch != nil {
 			return lease.Complete(ctx, done.Result, done.ResultsKey)
 		}
 		next, res, err = lease.completeWith(ctx, holding, done, w.claimOp())

@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/nextstep"
@@ -44,7 +43,7 @@ func resultTooLarge(lease *Lease, refused *Error) error {
 // limitToSend is the attempt limit of the worker's next claim. Below feature level 3 the cluster refuses
 // one, and the worker only parks what it fails itself. The level may rise while it runs.
 func (w *worker) limitToSend() uint32 {
-	if at := w.limitRefused.Load(); at != nil && time.Since(*at) < combineAgainAfter {
+	if w.limitRefused.recent() {
 		return 0
 	}
 	return w.opts.MaxAttempts
@@ -64,15 +63,13 @@ func (w *worker) warnOfEndlessRetries(lease *Lease) {
 var errNoReturn = errors.New("the work function panicked or called runtime.Goexit")
 
 // abandon ends an attempt whose function did not return. Its slot is gone, so the worker stops.
-func (w *worker) abandon(lease *Lease) {
+func (w *worker) abandon(lease *Lease) Attempt {
 	w.stop(fmt.Errorf("%s: %w", lease.Key(), errNoReturn))
 	if ended, over := w.overruled(lease); over {
-		w.attemptEnded(ended)
-		return
+		return ended
 	}
 	if lease.Context().Err() != nil {
-		w.attemptEnded(w.lookUp(lease, errNoReturn))
-		return
+		return w.lookUp(lease, errNoReturn)
 	}
-	w.attemptEnded(w.fail(lease, errNoReturn))
+	return w.fail(lease, errNoReturn)
 }

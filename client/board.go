@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -38,8 +37,9 @@ type Board struct {
 	phasesRead  map[string]uint64     // the versions of completed phases that this handle was shown
 
 	lines       waitLines
-	polling     bool                      // pollEndings has a goroutine; guarded by mu
-	notCombined atomic.Pointer[time.Time] // when the cluster last refused to complete and claim in one command
+	polling     bool      // pollEndings has a goroutine; guarded by mu
+	notCombined refusedAt // to complete and claim in one command
+	notBatched  refusedAt // a work batch
 }
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the

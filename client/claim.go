@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -66,9 +67,12 @@ func (l *Loop) ClaimAll(ctx context.Context, keys []string, opts ClaimOptions) (
 // Under WithIdempotencyKey it sends one command only. Below feature level 2 that may not reach the
 // end of a long queue: Result.Next is then set, and ClaimOptions.After continues there.
 func (l *Loop) ClaimNext(ctx context.Context, pattern string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
-	op := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), After: opts.After, MaxAttempts: opts.MaxAttempts,
-		TimeLimitMs: wholeMillis(opts.TimeLimit)}
-	return l.claim(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+	return l.claim(ctx, ctx, opts, claimNextCommand(opts.next(pattern)))
+}
+
+func (o ClaimOptions) next(pattern string) *boardpb.ClaimNext {
+	return &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(o.Duration), After: o.After, MaxAttempts: o.MaxAttempts,
+		TimeLimitMs: wholeMillis(o.TimeLimit)}
 }
 
 // millis leaves out a zero duration and sends any other as it is: the server judges it.
@@ -156,6 +160,8 @@ func grants(cmd *boardpb.Command) bool {
 		return true
 	case *boardpb.Command_Complete:
 		return op.Complete.GetNext() != nil
+	case *boardpb.Command_WorkBatch:
+		return slices.ContainsFunc(op.WorkBatch.GetSteps(), func(step *boardpb.WorkStep) bool { return grants(commandOf(step)) })
 	case *boardpb.Command_Txn:
 		for _, o := range op.Txn.Ops {
 			if o.GetClaim() != nil {
@@ -187,6 +193,14 @@ func granted(cmd *boardpb.Command, res *boardpb.Result) []grant {
 		if len(res.Results) > 0 && res.Results[0].Outcome == boardpb.Outcome_OUTCOME_OK {
 			return []grant{{res.Results[0].Key, res.Results[0]}}
 		}
+	case *boardpb.Command_WorkBatch:
+		var out []grant
+		for i, step := range op.WorkBatch.GetSteps() {
+			if i < len(res.Results) && step.GetLoop() == "" { // this loop cannot renew the grants of another
+				out = append(out, granted(commandOf(step), answer{result: res}.step(i).result)...)
+			}
+		}
+		return out
 	case *boardpb.Command_Txn:
 		var out []grant
 		for i, o := range op.Txn.Ops {

@@ -8,10 +8,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// combineAgainAfter is how long a board handle completes and claims separately after the cluster has
-// refused to do both at once. The feature level may rise while a worker runs.
-const combineAgainAfter = time.Minute
-
 // NextOptions of Lease.CompleteAndClaimNext.
 type NextOptions struct {
 	Duration time.Duration // of the next lease; 0: the namespace's default
@@ -45,13 +41,9 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || len(res.Results) > 0 {
 		return next, res, err
 	}
-	next, claimed, err := l.loop.claim(ctx, work, ClaimOptions{}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: claim}})
+	next, claimed, err := l.loop.claim(ctx, work, ClaimOptions{}, claimNextCommand(claim))
 	if err != nil {
-		refused, ok := errors.AsType[*Error](err)
-		if !ok {
-			refused = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, err, "%v", err)
-		}
-		claimed = refused.Result
+		claimed = resultOf(err)
 	}
 	res.Results = []*boardpb.Result{claimed}
 	return next, res, nil
@@ -61,14 +53,14 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 // that, it only completes, and the Result has no Results.
 func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
 	b, ownKey := l.loop.b, stringFrom(ctx, identityKey) != ""
-	if at := b.notCombined.Load(); at == nil || ownKey || time.Since(*at) >= combineAgainAfter {
+	if ownKey || !b.notCombined.recent() {
 		next, res, err = l.completeAndClaim(ctx, work, done, claim)
 		// At the limit of idempotency keys, an attached loop may still complete.
 		if ownKey || !errors.Is(err, ErrNotActive) && !errors.Is(err, ErrLimitKeys) {
 			return next, res, err
 		}
 		if claim.MaxAttempts == 0 && claim.TimeLimitMs == 0 || errors.Is(err, ErrLimitKeys) { // else the cluster may only have refused a limit
-			b.notCombined.Store(new(time.Now()))
+			b.notCombined.note()
 		}
 	}
 	res, err = l.Complete(ctx, done.Result, done.ResultsKey)

@@ -36,6 +36,7 @@ type Lease struct {
 	timeLimit  time.Duration // that the claim asked for
 
 	elsewhere atomic.Pointer[Attempt] // set once another process is known to have ended it
+	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -200,7 +201,7 @@ func (l *Lease) LetGo() {
 // write sends a command under this lease. An accepted write renews it (SPEC LS-5), and a
 // refusal that names the lease ends it here as well.
 func (l *Lease) write(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
-	ans, err := l.loop.submit(ctx, ctx, cmd)
+	ans, err := l.submit(ctx, cmd)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,9 @@ import (
 
 // timeLimitOf is the time limit that a command asks for, or 0.
 func timeLimitOf(cmd *boardpb.Command) time.Duration {
+	if steps := cmd.GetWorkBatch().GetSteps(); len(steps) > 0 { // the claims of ClaimBatch are all alike
+		return time.Duration(steps[0].GetClaimNext().GetTimeLimitMs()) * time.Millisecond
+	}
 	ms := cmp.Or(cmd.GetClaim().GetTimeLimitMs(), cmd.GetClaimNext().GetTimeLimitMs(), cmd.GetComplete().GetNext().GetTimeLimitMs())
 	return time.Duration(ms) * time.Millisecond
 }

@@ -86,6 +86,11 @@ const partingTime = 3 * time.Second
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
 // Refusals that no retry can mend (wrong pattern, forbidden) end Work as an error.
 func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Context, *Lease) (Done, error)) error {
+	return b.work(ctx, opts, &worker{fn: fn})
+}
+
+// work runs a worker of which only the function is set.
+func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	if opts.Concurrency < 0 {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "concurrency",
 			Message: fmt.Sprintf("concurrency: %d is below 0", opts.Concurrency), Hint: "use 1 or more"}}
@@ -93,8 +98,8 @@ func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Cont
 	if opts.LoopPerItem {
 		opts.Loop.Nonce = "" // it would give the same loop again
 	}
-	w := &worker{b: b, opts: opts, fn: fn, began: time.Now(), waiting: newTurn(),
-		started: make(chan struct{}), ranDry: make(chan struct{}, 1)}
+	w.b, w.opts, w.began, w.waiting = b, opts, time.Now(), newTurn()
+	w.started, w.ranDry, w.burst = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
 	w.retryAfter = (*Lease).RetryAfter
 	if opts.RetryAfter > 0 {
 		w.retryAfter = func(*Lease) time.Duration { return opts.RetryAfter }
@@ -134,11 +139,12 @@ func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Cont
 	return w.err
 }
 
-// worker is one run of Board.Work.
+// worker is one run of Board.Work or Board.WorkBatch.
 type worker struct {
 	b     *Board
 	opts  WorkOptions
 	fn    func(context.Context, *Lease) (Done, error)
+	batch *batchWork // in place of fn
 	began time.Time
 
 	retryAfter func(*Lease) time.Duration   // of a failed item
@@ -149,11 +155,12 @@ type worker struct {
 	working      context.Context // ends when the work is aborted
 	noGrace      atomic.Bool     // calls end with working, not partingTime after it
 
-	limitRefused atomic.Pointer[time.Time] // when the cluster last refused a claim for its attempt limit
+	limitRefused refusedAt // a claim, for its attempt limit
 
 	// A board allows only so many waits, and each takes an idempotency key. So one idle slot waits on
 	// the board, and the others wait for this turn.
 	waiting turn
+	burst   chan struct{} // wakes a slot that waits for the turn, so that it claims at once
 
 	started   chan struct{} // closed once the board has accepted a claim, and with it the pattern
 	startOnce sync.Once
@@ -236,20 +243,32 @@ func (w *worker) runSlot(opts LoopOptions) {
 func (w *worker) series(loop *Loop) (worked bool, err error) {
 	holding, letGo := context.WithCancel(context.WithoutCancel(w.working))
 	defer letGo() // also when fn panics
-	lease, err := w.next(holding, loop)
-	for worked = lease != nil; lease != nil; {
+	leases, err := w.next(holding, loop)
+	switch {
+	case len(leases) == 0:
+		return false, err
+	case w.batch != nil:
+		w.attemptBatch(leases)
+		return true, nil
+	}
+	for lease := leases[0]; lease != nil; {
 		var ended Attempt
-		w.attemptBegan()
+		w.attemptsBegan(1)
 		ended, lease = w.attempt(holding, lease)
 		w.attemptEnded(ended)
 	}
-	return worked, err
+	return true, nil
+}
+
+// mayBegin is false once the worker stops, and for a grant that is out of date when it arrives. That happens if
+// its first answer was lost, and others may have the item then.
+func (w *worker) mayBegin(lease *Lease) bool {
+	return w.claiming.Err() == nil && time.Now().Before(lease.Deadline())
 }
 
 // attempt works on one item. It also returns the next one, if the completion claimed it.
 func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease) {
-	// A grant can be out of date when it arrives, if its first answer was lost. Others may have the item then.
-	if w.claiming.Err() != nil || !time.Now().Before(lease.Deadline()) {
+	if !w.mayBegin(lease) {
 		return w.giveBack(lease, nil), nil
 	}
 	// An abort ends only fn's context: the lease is renewed until fn has returned.
@@ -259,7 +278,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	returned := false
 	defer func() {
 		if !returned {
-			w.abandon(lease)
+			w.attemptEnded(w.abandon(lease))
 		}
 	}()
 	done, err := w.fn(ctx, lease)
@@ -272,45 +291,68 @@ func (w *worker) claimOp() *boardpb.ClaimNext {
 		TimeLimitMs: wholeMillis(w.opts.TimeLimit)}
 }
 
-// next claims the next item, and waits for one if none is ready.
-func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
-	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
-		send := func(op *boardpb.ClaimNext) (*Lease, error) {
-			lease, res, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+// next claims the next item or batch, and waits if no item is ready.
+func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
+	n := w.wanted()
+	claim := func(ctx context.Context, wait time.Duration) ([]*Lease, error) {
+		send := func(op *boardpb.ClaimNext) ([]*Lease, error) {
+			leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, n)
 			_, err = lenient(res, err)
-			return lease, err
+			return leases, err
 		}
 		op := w.claimOp()
-		lease, err := send(op)
+		leases, err := send(op)
 		if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
-			w.limitRefused.Store(new(time.Now()))
+			w.limitRefused.note()
 			return send(w.claimOp())
 		}
-		return lease, err
+		return leases, err
 	}
 	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
 	ctx, cancel := outlast(w.claiming, partingTime)
-	lease, err := claim(ctx, 0)
+	leases, err := claim(ctx, 0)
 	cancel()
 	if err != nil {
 		return nil, err
 	}
 	w.startOnce.Do(func() { close(w.started) })
-	if lease != nil {
-		return lease, nil
+	if len(leases) > 0 {
+		w.wakeIdleSlots()
+		return leases, nil
 	}
 	if w.opts.UntilEmpty {
 		concurrent.Notify(w.ranDry)
 	}
-	if err := w.waiting.take(w.claiming); err != nil {
-		return nil, err
+	select {
+	case w.waiting <- struct{}{}:
+	case <-w.burst:
+		return nil, nil
+	case <-w.claiming.Done():
+		return nil, w.claiming.Err()
 	}
 	defer w.waiting.give()
-	asked := time.Now()
-	if lease, err = claim(w.claiming, itemWait); lease == nil && err == nil {
+	asked, waited := time.Now(), false
+	leases, err = claim(WithOnWait(w.claiming, func(res *boardpb.Result) {
+		waited = true
+		awaitedIn(w.claiming).begin(res)
+	}), itemWait)
+	switch {
+	case len(leases) == 0 && err == nil:
 		err = w.b.c.rest(w.claiming, idle-time.Since(asked)) // a wait that ends at once must not spin
+	case len(leases) > 0 && !waited:
+		w.wakeIdleSlots()
 	}
-	return lease, err
+	return leases, err
+}
+
+// burstFanOut is how many idle slots a slot wakes when it finds an item that was ready. A burst so fills all
+// slots in a few commits, and items that trickle in wake none.
+const burstFanOut = 4
+
+func (w *worker) wakeIdleSlots() {
+	for range burstFanOut {
+		concurrent.Notify(w.burst)
+	}
 }
 
 // outlast returns a context that ends d after its parent, or d from now if the parent has ended.

@@ -30,10 +30,10 @@ func (p WorkProgress) Left() uint64 {
 	return left - min(p.Queue.GetForOthers(), left)
 }
 
-func (w *worker) attemptBegan() {
+func (w *worker) attemptsBegan(n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.progress.Running++
+	w.progress.Running += uint64(n)
 }
 
 func (w *worker) attemptEnded(a Attempt) {

@@ -1,0 +1,189 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/stepkey"
+)
+
+// MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.
+const MaxBatch = maxLeases
+
+// The bounds of one work_batch command.
+const (
+	maxSteps      = 256
+	maxStepsBytes = 1<<20 - 4<<10 // a request, less the rest of the command
+)
+
+// fieldAnswerFull marks a claim that was granted nothing because the answer had no room for another value.
+const fieldAnswerFull = "answer_full"
+
+func checkBatchSize(n int) error {
+	if n >= 1 && n <= MaxBatch {
+		return nil
+	}
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "batch", Limit: MaxBatch,
+		Message: fmt.Sprintf("a batch of %d items", n), Hint: fmt.Sprintf("use 1 to %d", MaxBatch)}}
+}
+
+// DoBatch is Do for the steps of a work batch. It runs them in order under a loop, and returns a Result for
+// each, which carries the refusal or the code unavailable if there is one. It looks after no grant: workers
+// use [Loop.ClaimBatch] and [Loop.FinishBatch].
+//
+// The steps take one commit if they fit into one command. If the board refuses that as a whole, as it does
+// below feature level 3, they go one by one. A retry under the same WithIdempotencyKey gets the same answers.
+func (b *Board) DoBatch(ctx context.Context, loop string, steps []*boardpb.WorkStep) []*boardpb.Result {
+	keys := keysFrom(ctx)
+	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+		if cmd.Loop == "" {
+			cmd.Loop = loop
+		}
+		return b.submitKeyed(ctx, cmd)
+	}
+	results := make([]*boardpb.Result, 0, len(steps))
+	var stopped *boardpb.Result // why the remaining steps are not sent
+	for len(results) < len(steps) && stopped == nil {
+		part := firstPart(steps[len(results):])
+		ans, err := b.sendSteps(keys.next(ctx), part, send)
+		for i, step := range part {
+			switch {
+			case err == nil:
+				results = append(results, ans.step(i).result)
+			case !errors.Is(err, errOneByOne):
+				results = append(results, resultOf(err))
+			case stopped == nil:
+				one, err := send(keys.next(ctx), commandOf(step))
+				if err != nil {
+					one.result = resultOf(err)
+				}
+				results = append(results, one.result)
+			default:
+				continue
+			}
+			if last := results[len(results)-1]; last.Code == boardpb.Code_CODE_UNAVAILABLE {
+				stopped = unanswered(boardpb.Proposed_PROPOSED_NO, nil, "an earlier step got no answer: %s", last.Message).Result
+			} else if last.Code == boardpb.Code_CODE_REQUEST_ID_REUSED {
+				stopped = last
+			}
+		}
+	}
+	for len(results) < len(steps) {
+		results = append(results, proto.CloneOf(stopped))
+	}
+	return results
+}
+
+// resultOf is a copy of the Result that stands for an error.
+func resultOf(err error) *boardpb.Result {
+	refused, ok := errors.AsType[*Error](err)
+	if !ok {
+		refused = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, err, "%v", err)
+	}
+	return proto.CloneOf(refused.Result)
+}
+
+// keyChain gives each command of one call an identity that follows from the caller's idempotency key, if there is one.
+type keyChain struct{ key string }
+
+func keysFrom(ctx context.Context) *keyChain { return &keyChain{stringFrom(ctx, identityKey)} }
+
+func (k *keyChain) next(ctx context.Context) context.Context {
+	if k.key != "" {
+		ctx = WithIdempotencyKey(ctx, k.key)
+		k.key = stepkey.Next(k.key)
+	}
+	return ctx
+}
+
+// firstPart returns as many steps as fit into one command, and at least one.
+func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
+	size := 0
+	for n, step := range steps {
+		if size += proto.Size(step) + packedExtra; n == maxSteps || n > 0 && size > maxStepsBytes {
+			return steps[:n]
+		}
+	}
+	return steps
+}
+
+// errOneByOne says that a batch did nothing, and that each step has to be sent as a command of its own.
+var errOneByOne = errors.New("the steps have to go one by one")
+
+// sendSteps sends steps that fit into one command. Without an error, the answer has a Result for each.
+func (b *Board) sendSteps(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
+	if b.notBatched.recent() && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
+		return answer{}, errOneByOne
+	}
+	ans, err := send(ctx, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: steps}}})
+	return ans, b.judgeBatch(ans, err, len(steps))
+}
+
+// judgeBatch returns nil if a batch of n steps ran, errOneByOne if they may fare better alone, and otherwise the error of them all.
+func (b *Board) judgeBatch(ans answer, err error, n int) error {
+	if err == nil {
+		if ans.result.Outcome == boardpb.Outcome_OUTCOME_OK {
+			if len(ans.result.Results) == n {
+				return nil
+			}
+			return unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, nil, "the answer to %d steps has %d results: %s", n, len(ans.result.Results), ans.result.Message)
+		}
+		err = &Error{Result: ans.result}
+	}
+	switch CodeOf(err) {
+	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_REQUEST_ID_REUSED,
+		boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET:
+		return err
+	case boardpb.Code_CODE_NOT_ACTIVE, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
+		b.notBatched.note()
+	}
+	return errOneByOne
+}
+
+// step is the answer that a step of this batch would have got alone.
+func (ans answer) step(i int) answer {
+	all, one := ans.result, ans.result.Results[i]
+	if one.TMs == 0 {
+		one.TMs, one.WallMs = all.TMs, all.WallMs
+	}
+	if one.Incarnation == "" {
+		one.Incarnation = all.Incarnation
+	}
+	one.Replayed = one.Replayed || all.Replayed
+	return answer{result: one, sentAt: ans.sentAt, from: ans.from, uncertain: ans.uncertain}
+}
+
+// stepOf returns a command as a step of a batch, or nil if it cannot be one.
+func stepOf(cmd *boardpb.Command) *boardpb.WorkStep {
+	switch op := cmd.Op.(type) {
+	case *boardpb.Command_Complete:
+		return &boardpb.WorkStep{Op: &boardpb.WorkStep_Complete{Complete: op.Complete}}
+	case *boardpb.Command_Fail:
+		return &boardpb.WorkStep{Op: &boardpb.WorkStep_Fail{Fail: op.Fail}}
+	case *boardpb.Command_Release:
+		return &boardpb.WorkStep{Op: &boardpb.WorkStep_Release{Release: op.Release}}
+	case *boardpb.Command_ClaimNext:
+		return &boardpb.WorkStep{Op: &boardpb.WorkStep_ClaimNext{ClaimNext: op.ClaimNext}}
+	}
+	return nil
+}
+
+// commandOf is the reverse of stepOf.
+func commandOf(step *boardpb.WorkStep) *boardpb.Command {
+	cmd := &boardpb.Command{Loop: step.GetLoop()}
+	switch op := step.GetOp().(type) {
+	case *boardpb.WorkStep_Complete:
+		cmd.Op = &boardpb.Command_Complete{Complete: op.Complete}
+	case *boardpb.WorkStep_Fail:
+		cmd.Op = &boardpb.Command_Fail{Fail: op.Fail}
+	case *boardpb.WorkStep_Release:
+		cmd.Op = &boardpb.Command_Release{Release: op.Release}
+	case *boardpb.WorkStep_ClaimNext:
+		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: op.ClaimNext}
+	}
+	return cmd
+}

@@ -1,0 +1,139 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// ItemResult is what became of one item of a batch. Without an Err, the item is completed with Done. Err
+// is read as the error of Board.Work's function is, so it may come from Permanent or RetryAfter.
+type ItemResult struct {
+	Lease *Lease
+	Done  Done
+	Err   error
+}
+
+// FinishBatch is [Lease.Finish] for several items of this loop, and returns an Attempt for each result, in
+// their order. A failed item is free again after its [Lease.RetryAfter]. What the board refuses for one item
+// leaves the others standing, and the error is the first such refusal. If a result names no lease of this
+// loop, or a lease has two, nothing is sent.
+//
+// Up to 256 results take one commit, unless they are too large for one command. Below feature level 3 each
+// takes one. Under WithIdempotencyKey, a retry must pass the same results in the same order.
+func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt, error) {
+	leases, seen := make([]*Lease, len(results)), make(map[*Lease]bool, len(results))
+	for i, r := range results {
+		if r.Lease == nil || r.Lease.loop != l || seen[r.Lease] {
+			return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "results",
+				Message: fmt.Sprintf("result %d names no lease of this loop, or the same one as an earlier result", i),
+				Hint:    "pass one result for each lease that this loop has claimed"}}
+		}
+		leases[i], seen[r.Lease] = r.Lease, true
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	keys := keysFrom(ctx)
+	first := keys.next(ctx)
+	own := make([]context.Context, len(results)) // for the commands that an item sends alone
+	for i := range own {
+		own[i] = keys.next(ctx)
+	}
+	refusals := make([]error, len(results))
+	attempts := together(leases, func(i int) (ended Attempt) {
+		ended, _, refusals[i] = leases[i].finishAttempt(own[i], results[i].Done, results[i].Err, leases[i].RetryAfter())
+		return ended
+	}, func(part []*boardpb.WorkStep) (answer, error) {
+		ans, err := l.finishSteps(first, part)
+		if first = keys.next(ctx); errors.Is(err, ErrRequestIDReused) {
+			cancel() // the results are not at fault, so no item may be failed for this refusal
+		}
+		return ans, err
+	})
+	return attempts, cmp.Or(refusals...)
+}
+
+// finishSteps sends steps that claim nothing and fit into one command.
+func (l *Loop) finishSteps(ctx context.Context, part []*boardpb.WorkStep) (answer, error) {
+	return l.b.sendSteps(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, ctx, cmd) })
+}
+
+// A ticket is the place of one lease in the batch that together sends.
+type ticket struct {
+	taken    func()            // tells together that step is final
+	step     *boardpb.WorkStep // nil if the item needs no command
+	answered chan struct{}
+	ans      answer
+	err      error
+}
+
+// together runs end for all leases side by side, and sends the first command with which each ends its lease
+// as a step of one batch. So every item goes through the same code as a single one, and sends alone whatever
+// has to follow, such as the failure after a refused result.
+func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep) (answer, error)) []Attempt {
+	attempts, tickets := make([]Attempt, len(leases)), make([]ticket, len(leases))
+	var boarding, running sync.WaitGroup
+	boarding.Add(len(leases))
+	taken := boarding.Done
+	for i, lease := range leases {
+		tickets[i] = ticket{taken: taken, answered: make(chan struct{})}
+		lease.ticket.Store(&tickets[i])
+		running.Go(func() {
+			attempts[i] = end(i)
+			if s := lease.ticket.Swap(nil); s != nil {
+				s.taken()
+			}
+		})
+	}
+	boarding.Wait()
+	var steps []*boardpb.WorkStep
+	var waiting []*ticket
+	for i := range tickets {
+		if s := &tickets[i]; s.step != nil {
+			steps, waiting = append(steps, s.step), append(waiting, s)
+		}
+	}
+	for len(steps) > 0 {
+		part := firstPart(steps)
+		ans, err := send(part)
+		for i, s := range waiting[:len(part)] {
+			if s.err = err; err == nil {
+				s.ans = ans.step(i)
+			}
+			close(s.answered)
+		}
+		steps, waiting = steps[len(part):], waiting[len(part):]
+	}
+	running.Wait()
+	return attempts
+}
+
+// submit sends a command under this lease, as a step of a batch if the lease has a ticket for one.
+func (l *Lease) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	if l.ticket.Load() == nil {
+		return l.loop.submit(ctx, ctx, cmd)
+	}
+	if step := stepOf(cmd); step != nil {
+		if s := l.ticket.Swap(nil); s != nil {
+			s.step = step
+			s.taken()
+			if <-s.answered; s.err == nil {
+				l.loop.answeredInBatch(s.ans.result)
+			}
+			if !errors.Is(s.err, errOneByOne) {
+				return s.ans, s.err
+			}
+		}
+	}
+	return l.loop.submit(ctx, ctx, cmd)
+}
+
+// answeredInBatch takes from the answer to a step what it says about the loop.
+func (l *Loop) answeredInBatch(res *boardpb.Result) {
+	l.b.told(l.id, res.Ended)
+	l.check(res)
+}

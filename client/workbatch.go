@@ -1,0 +1,171 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// WorkBatch is Work for a function that takes up to size items at once, such as one call of a model for
+// many prompts. Each of opts.Concurrency slots holds at most size items. It takes what is ready, and does
+// not wait for a batch to fill. An item that has had an attempt comes alone, so that one item which breaks
+// every call does not use up the attempts of the others.
+//
+// fn returns a result for each item, in any order, and each is treated as Work treats its function's.
+// fn's error stands for the items that have no result. Without an error, such an item fails and says so.
+//
+// Each lease's Context ends when that item is lost, cancelled or out of time. fn's own context ends when
+// this has happened to all of them, or when the work is aborted. OnItem and OnProgress count items, and
+// LoopPerItem gives each batch a new loop.
+func (b *Board) WorkBatch(ctx context.Context, opts WorkOptions, size int, fn func(context.Context, []*Lease) ([]ItemResult, error)) error {
+	if err := checkBatchSize(size); err != nil {
+		return err
+	}
+	return b.work(ctx, opts, &worker{batch: &batchWork{size: size, fn: fn}})
+}
+
+// batchWork is what a worker of WorkBatch has in place of Work's function.
+type batchWork struct {
+	size int
+	fn   func(context.Context, []*Lease) ([]ItemResult, error)
+	// setAside counts the items that were given back to come alone. They are first in the queue, so the
+	// next claims ask for one item each.
+	setAside atomic.Int64
+}
+
+// wanted is how many items the next claim of a slot asks for.
+func (w *worker) wanted() int {
+	if w.batch == nil {
+		return 1
+	}
+	for {
+		n := w.batch.setAside.Load()
+		if n == 0 {
+			return w.batch.size
+		}
+		if w.batch.setAside.CompareAndSwap(n, n-1) {
+			return 1
+		}
+	}
+}
+
+var errNoResult = errors.New("the work function returned no result for this item of its batch")
+
+// attemptBatch is attempt for the items of one claim.
+func (w *worker) attemptBatch(leases []*Lease) {
+	leases, unfit := split(leases, w.mayBegin)
+	w.attemptsBegan(len(unfit))
+	w.attemptsEnded(w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
+	if leases = w.setRetriesAside(leases); len(leases) == 0 {
+		return
+	}
+	w.attemptsBegan(len(leases))
+	ctx, release := w.batchContext(leases)
+	defer release()
+	returned := false
+	defer func() {
+		if !returned {
+			w.attemptsEnded(w.endAll(leases, func(i int) Attempt { return w.abandon(leases[i]) }))
+		}
+	}()
+	results, err := w.batch.fn(ctx, slices.Clone(leases))
+	returned = true
+	results = w.resultsFor(leases, results, err)
+	w.attemptsEnded(w.endAll(leases, func(i int) Attempt {
+		ended, _ := w.finish(w.working, leases[i], results[i].Done, results[i].Err)
+		return ended
+	}))
+}
+
+func split(leases []*Lease, is func(*Lease) bool) (yes, no []*Lease) {
+	for _, lease := range leases {
+		if is(lease) {
+			yes = append(yes, lease)
+		} else {
+			no = append(no, lease)
+		}
+	}
+	return yes, no
+}
+
+// setRetriesAside returns the items on their first attempt, or else one other. It gives the rest back, because
+// their time limit would run while they waited, and a crash would cost them an attempt.
+func (w *worker) setRetriesAside(leases []*Lease) []*Lease {
+	fresh, retried := split(leases, func(l *Lease) bool { return l.Attempt() <= 1 })
+	if len(retried) == 0 {
+		w.batch.setAside.Store(0) // other workers have taken them
+		return fresh
+	}
+	if len(fresh) == 0 {
+		fresh, retried = retried[:1], retried[1:]
+	}
+	w.endAll(retried, func(i int) Attempt { return w.giveBack(retried[i], nil) })
+	w.batch.setAside.Add(int64(len(retried)))
+	return fresh
+}
+
+// batchContext ends when the work is aborted, or with the cause of the lease that ends last.
+func (w *worker) batchContext(leases []*Lease) (_ context.Context, release func()) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(w.working))
+	unhook := context.AfterFunc(w.working, func() { cancel(ErrAborted) })
+	go func() {
+		var cause error
+		for _, lease := range leases {
+			if lease.Context().Err() != nil && cause != nil {
+				continue
+			}
+			select {
+			case <-lease.Context().Done():
+				cause = context.Cause(lease.Context())
+			case <-ctx.Done():
+				return
+			}
+		}
+		cancel(cause)
+	}()
+	return ctx, func() { unhook(); cancel(ErrWorkEnded) }
+}
+
+// resultsFor puts what a function returned into the order of its leases, with a result for each.
+func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure error) []ItemResult {
+	results, open := make([]ItemResult, len(leases)), make(map[*Lease]int, len(leases))
+	for i, lease := range leases {
+		results[i].Err, open[lease] = cmp.Or(failure, errNoResult), i
+	}
+	for n, r := range returned {
+		i, ok := open[r.Lease]
+		if !ok {
+			w.report(fmt.Errorf("result %d of the work function was ignored, because its Lease is not in the batch or has an earlier result", n))
+			continue
+		}
+		results[i] = r
+		delete(open, r.Lease)
+	}
+	switch {
+	case errors.Is(failure, ErrStopWork):
+		w.stop(failure)
+	case failure != nil && len(open) == 0:
+		w.report(fmt.Errorf("the work function returned a result for every item, and also an error: %w", failure))
+	}
+	return results
+}
+
+// endAll ends the attempts at some items of one loop in one commit.
+func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
+	return together(leases, end, func(part []*boardpb.WorkStep) (answer, error) {
+		ctx, cancel := w.callContext(closingTime)
+		defer cancel()
+		return leases[0].loop.finishSteps(ctx, part)
+	})
+}
+
+func (w *worker) attemptsEnded(attempts []Attempt) {
+	for _, ended := range attempts {
+		w.attemptEnded(ended)
+	}
+}
