@@ -86,6 +86,14 @@ func (r row) label() string {
 		return fmt.Sprintf("restart after %d writes", r.Writes)
 	case watch:
 		return fmt.Sprintf("watch, %d watchers", r.Callers)
+	case wholeWorkers:
+		if r.Items > 0 { // a row without figures does not know them
+			return fmt.Sprintf("%d items, %d workers", r.Items, r.Callers)
+		}
+	case workCommand:
+		if r.Items > 0 {
+			return fmt.Sprintf("cat for %d items, %d at once", r.Items, r.Callers)
+		}
 	case setLong:
 		work = fmt.Sprintf("set for %.0f s", r.Seconds)
 	}
@@ -124,7 +132,9 @@ func drawChart(rows []row) ([]byte, error) {
 	c.y += lineHeight
 	c.text(margin, "start", "note", "Right of 1 is faster, left is slower, on a logarithmic scale. A bar is the median of the rounds, and a line is their range.")
 	headings := map[string]string{etcdPeer: "etcd", natsSync: "NATS JetStream, syncing every write",
-		natsDefault: "NATS JetStream with its defaults, which acknowledge before the sync"}
+		natsDefault: "NATS JetStream with its defaults, which acknowledge before the sync",
+		riverPeer:   "River on Postgres, with one of two standbys synced",
+		xargsPeer:   "xargs, which stores nothing"}
 	for _, peer := range peers() {
 		if len(byPeer[peer]) > 0 {
 			c.section(headings[peer], byPeer[peer])

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"slices"
+	"time"
 
 	"raftboard/cmd/raftboard/bench"
 )
@@ -18,10 +19,22 @@ type system interface {
 
 // place is where one measurement happens.
 type place interface {
+	close(ctx context.Context) error
+}
+
+// store is a place that takes single operations.
+type store interface {
 	work(ctx context.Context, name string) (bench.Work, error)
 	// failLeader strikes the node that leads this place. back undoes that, and waits until the node takes part.
 	failLeader(ctx context.Context, how fault) (back func(context.Context) error, err error)
-	close(ctx context.Context) error
+}
+
+// workerQueue is a place of a system that takes part in the workload work.
+type workerQueue interface{ Backlog(items int) bench.Backlog }
+
+// commandRunner is a place of a system that takes part in the workload work-command.
+type commandRunner interface {
+	runCommands(ctx context.Context, n int) (time.Duration, error)
 }
 
 // watchable is a place of a system that takes part in the workload watch.
@@ -41,9 +54,11 @@ const (
 	etcdPeer    = "etcd"
 	natsSync    = "nats-sync" // with sync_interval: always
 	natsDefault = "nats"      // acknowledges before it syncs
+	riverPeer   = "river"     // on Postgres with two standbys
+	xargsPeer   = "xargs"
 )
 
-func peers() []string { return []string{etcdPeer, natsSync, natsDefault} }
+func peers() []string { return []string{etcdPeer, natsSync, natsDefault, riverPeer, xargsPeer} }
 
 // The workloads. Each system does its own equivalent of them, as doc.go describes.
 const (
@@ -63,6 +78,8 @@ const (
 	completeAndClaim = "complete-and-claim"
 	failoverStopped  = "failover-stopped"
 	setLong          = "set-long"
+	wholeWorkers     = "work"
+	workCommand      = "work-command"
 )
 
 // Works that are not workloads.
@@ -95,6 +112,8 @@ func contests() []contest {
 		alike(etcdPeer, completeAndClaim, failoverStopped, setLong),
 		alike(natsSync, withNATS...),
 		alike(natsDefault, withNATS...),
+		alike(riverPeer, wholeWorkers),
+		alike(xargsPeer, workCommand),
 	)
 }
 

@@ -1,7 +1,8 @@
-// Command peerbench runs the same work on raftboard, etcd and NATS JetStream, and prints how they compare.
+// Command peerbench runs the same work on raftboard, etcd, NATS JetStream and River, and prints how they compare.
 //
 //	go run -C cmd/peerbench . --rounds 5
 //	go run -C cmd/peerbench . --peers nats-sync,nats --workloads set,queue --callers 256 -o json >/tmp/nats.json
+//	go run -C cmd/peerbench . --workloads work,work-command
 //	go run -C cmd/peerbench . --from /tmp/nats.json --chart /tmp/nats.svg
 //
 // One figure says little: the same machine differs by a fifth from one minute to the next. So the
@@ -10,13 +11,18 @@
 // order. A turn begins when all nodes are idle. What is printed is the median of the rounds' ratios with
 // their spread. A round in which other processes took the processor is dropped, and counted.
 //
-// The load is that of `raftboard bench`, and its callers share as many connections on every side. The peers
-// are built from their published source, run with their default settings and are asked through their own
+// The load is that of `raftboard bench`, and its callers share as many connections on every side. etcd and
+// NATS are built from their published source, run with their default settings and are asked through their own
 // clients. This is a module of its own, so that raftboard depends on none of that.
 //
 // NATS runs twice. The peer nats-sync has sync_interval: always, and so waits for the disk as raftboard and
 // etcd do. The peer nats has the default, and acknowledges before it syncs. Its callers connect to the
 // stream's leader. etcd's client spreads its calls over all nodes, unless --etcd-at-leader is given.
+//
+// River keeps its jobs in Postgres, which must be installed: see --postgres. Without it, the other peers run.
+// A primary streams to two standbys, and a commit waits until one of them has synced it. Each server has
+// 1 GB of shared buffers. River's client has the settings of River's own benchmark, and a pool of
+// --connections. If peerbench runs as root, Postgres runs as the user nobody.
 //
 // # What the peers do
 //
@@ -30,8 +36,16 @@
 //     raftboard also post the items, in batches of 64, within the measured time.
 //   - failover, failover-stopped: the longest time without any acknowledged write after SIGKILL or SIGSTOP
 //     of the leader. This largely reflects each system's default election timeout.
+//   - work: whole workers. raftboard posts --items with PostAll, and then runs Board.Work on one connection.
+//     River inserts them with InsertManyFast, and then runs one client. Both have a slot for each caller, and
+//     keep each item with its result. The time runs from the first post to the last acknowledged completion,
+//     and then every result is checked. River frees a slot before its job's completion is stored, and stores
+//     thousands at once. raftboard never holds more items than it has slots.
+//   - work-command: the time that `raftboard work -j 4 --until-empty -- cat` takes for items that were posted
+//     before, against that of `xargs -P 4 -n 1 cat` for as many files. xargs stores nothing.
 //
 // The files: contest.go says which work is compared with which, and rounds.go takes turns. raftboard.go,
-// etcd*.go and nats*.go are the systems. failover.go and restart.go break leaders. httpwork.go and
-// streams.go measure the HTTP port. report.go prints, and chart.go draws.
+// etcd*.go, nats*.go, and river.go with postgres.go are the systems. failover.go and restart.go break
+// leaders. httpwork.go and streams.go measure the HTTP port, and xargs.go commands. report.go prints, and
+// chart.go draws.
 package main

@@ -49,7 +49,7 @@ func (g *gaps) since(at time.Time) (acknowledged bool, longest time.Duration) {
 }
 
 // measureFailover strikes the leader under writes and measures for how long none was acknowledged.
-func measureFailover(ctx context.Context, p place, how fault) (out outcome, err error) {
+func measureFailover(ctx context.Context, p store, how fault) (out outcome, err error) {
 	work, err := p.work(ctx, underFailures)
 	if err != nil {
 		return out, err

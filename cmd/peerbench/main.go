@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -15,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/riverqueue/river"
 	"golang.org/x/term"
 
 	"raftboard/cmd/raftboard/bench"
@@ -42,6 +44,8 @@ type settings struct {
 
 	raftboard, etcd, nats string // binaries that are there; "": they are built
 	etcdAtLeader          bool
+	postgres              string // the directory of its programs; "": it is searched for
+	riverCooldown         time.Duration
 }
 
 const mostCallers = 10_000
@@ -58,12 +62,16 @@ func parse() (s settings, err error) {
 	flag.DurationVar(&s.longDuration, "long-duration", time.Minute, "--duration of the workload set-long")
 	flag.IntVar(&s.watchers, "watchers", 1000, "of the workloads watch and streams")
 	flag.IntVar(&s.writes, "writes", 50_000, "of the workload restart, before a node is killed and started again")
+	flag.IntVar(&s.items, "items", 100_000, "of the workload work, which runs with the largest number of callers")
+	flag.IntVar(&s.commands, "commands", 2000, "how often the workload work-command runs cat")
 	flag.IntVar(&s.connections, "connections", 8, "that callers share, on every side")
 	flag.StringVar(&s.dir, "dir", "", "where all data is kept meanwhile (default: for temporary files, if that is a disk)")
 	flag.Float64Var(&s.foreign, "foreign", 0.08, "a round is dropped if others took more than this share of the processors")
 	flag.StringVar(&s.raftboard, "raftboard", "", "a raftboard binary (default: built from this source)")
 	flag.StringVar(&s.etcd, "etcd", "", "an etcd binary (default: built from the module that go.mod names)")
 	flag.StringVar(&s.nats, "nats", "", "a nats-server binary (default: built from the module that go.mod names)")
+	flag.StringVar(&s.postgres, "postgres", "", "the directory with initdb and postgres, for River (default: the PATH, then "+debianPostgres+")")
+	flag.DurationVar(&s.riverCooldown, "river-cooldown", riverCooldown, "River's FetchCooldown")
 	flag.BoolVar(&s.etcdAtLeader, "etcd-at-leader", false, "connect etcd's callers to its leader only (default: to all nodes, as its client does)")
 	flag.StringVar(&s.chart, "chart", "", "also draw the ratios into this SVG file")
 	flag.Func("from", "measure nothing, and report these saved outputs of -o json, with commas between; later rows replace earlier ones", func(paths string) error {
@@ -106,6 +114,10 @@ func parse() (s settings, err error) {
 	switch {
 	case s.longRounds < 1 || s.longDuration <= 0:
 		return s, errors.New("--long-rounds and --long-duration must be above zero")
+	case s.items < 1 || s.commands < 1:
+		return s, errors.New("--items and --commands must be above zero")
+	case s.riverCooldown < river.FetchCooldownMin:
+		return s, fmt.Errorf("--river-cooldown %v: River takes %v or more", s.riverCooldown, river.FetchCooldownMin)
 	case flag.NArg() > 0:
 		return s, fmt.Errorf("unexpected argument %q; --help lists the flags", flag.Arg(0))
 	case format != "table" && format != "json":
@@ -127,6 +139,9 @@ func run(ctx context.Context) (err error) {
 			return err
 		}
 		return s.report(rows)
+	}
+	if err := s.locatePostgres(debianPostgres, os.Stderr); err != nil {
+		return err
 	}
 	if s.dir == "" {
 		if s.dir, err = bench.RealDisk(); err != nil {
@@ -167,6 +182,23 @@ func run(ctx context.Context) (err error) {
 	return errors.Join(err, s.report(rows))
 }
 
+// locatePostgres finds the programs that River needs. Without them it leaves River out and says so, unless
+// nothing else is to be measured.
+func (s *settings) locatePostgres(pattern string, warnings io.Writer) (err error) {
+	if !slices.ContainsFunc(s.plan(), func(r *result) bool { return r.peer == riverPeer }) {
+		return nil
+	}
+	if s.postgres, err = findPostgres(s.postgres, pattern); !errors.Is(err, errNoPostgres) {
+		return err
+	}
+	s.peers = slices.DeleteFunc(s.peers, func(p string) bool { return p == riverPeer })
+	if len(s.plan()) == 0 {
+		return err
+	}
+	_, err = fmt.Fprintln(warnings, "peerbench: River is left out, because", err)
+	return err
+}
+
 // measure starts the systems that are needed, lets them take turns, and ends them.
 func (r *runner) measure(ctx context.Context, home string, s settings) (err error) {
 	needed := []string{raftboard}
@@ -184,7 +216,7 @@ func (r *runner) measure(ctx context.Context, home string, s settings) (err erro
 		}
 	}()
 	for _, name := range needed {
-		r.progress("starting three nodes of %s", name)
+		r.progress("starting %s", name)
 		started, err := s.start(ctx, name, filepath.Join(home, name))
 		if err != nil {
 			return err
@@ -203,6 +235,11 @@ func (s settings) start(ctx context.Context, name, home string) (system, error) 
 		return startBoard(ctx, s.raftboard, home, s.connections, s.nodeFlags)
 	case etcdPeer:
 		return startEtcd(ctx, s.etcd, home, s.connections, s.etcdAtLeader)
+	case riverPeer:
+		c, err := startPostgres(ctx, s.postgres, home)
+		return &riverQueue{postgresCluster: c, connections: s.connections, cooldown: s.riverCooldown}, err
+	case xargsPeer:
+		return xargs{home}, nil
 	}
 	return startNATS(ctx, s.nats, home, s.connections, name == natsSync)
 }
@@ -246,6 +283,8 @@ func (r *runner) build(ctx context.Context, home string, needed []string, s *set
 			binary, pkg = &s.raftboard, "./cmd/raftboard"
 		case etcdPeer:
 			binary, pkg = &s.etcd, "go.etcd.io/etcd/server/v3"
+		case riverPeer, xargsPeer: // their programs are installed
+			continue
 		}
 		if *binary != "" {
 			continue

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -20,6 +23,8 @@ const (
 type process struct {
 	name, home string
 	command    []string
+	owner      *syscall.Credential // nil: this process's user
+	endSignal  syscall.Signal      // 0: SIGKILL
 
 	cmd   *exec.Cmd
 	ended chan struct{}
@@ -33,14 +38,9 @@ func (p *process) start() error {
 	defer func() { _ = log.Close() }() // the child has its own copy
 	cmd := exec.Command(p.command[0], p.command[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = p.home, log, log
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // nothing that would configure it
-	// raftboard's nodes inherit the settings of Go's runtime, so the peers must too.
-	for _, name := range []string{"GOGC", "GOMEMLIMIT", "GOMAXPROCS", "GODEBUG"} {
-		if value, ok := os.LookupEnv(name); ok {
-			cmd.Env = append(cmd.Env, name+"="+value)
-		}
-	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.Env = childEnv()
+	p.endSignal = cmp.Or(p.endSignal, syscall.SIGKILL)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: p.endSignal, Credential: p.owner}
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -50,6 +50,29 @@ func (p *process) start() error {
 		_ = cmd.Wait() // it is killed
 	}()
 	return nil
+}
+
+// childEnv holds nothing that would configure a program.
+func childEnv() []string {
+	env := []string{"PATH=" + os.Getenv("PATH")}
+	// raftboard's nodes inherit the settings of Go's runtime, so the peers must too.
+	for _, name := range []string{"GOGC", "GOMEMLIMIT", "GOMAXPROCS", "GODEBUG"} {
+		if value, ok := os.LookupEnv(name); ok {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}
+
+// children are those of the main thread. If /proc does not list them, their work counts as a disturbance.
+func (p *process) children() (pids []int) {
+	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", p.cmd.Process.Pid))
+	for field := range strings.FieldsSeq(string(list)) {
+		if pid, err := strconv.Atoi(field); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }
 
 func (p *process) alive() bool {
@@ -65,7 +88,7 @@ func (p *process) alive() bool {
 }
 
 func (p *process) kill() {
-	if p.alive() && p.cmd.Process.Kill() == nil {
+	if p.alive() && p.cmd.Process.Signal(p.endSignal) == nil {
 		<-p.ended
 	}
 }

@@ -17,6 +17,7 @@ const (
 // board is our side.
 type board struct {
 	cluster     *localcluster.Cluster
+	binary      string
 	connections int
 }
 
@@ -30,7 +31,7 @@ func startBoard(ctx context.Context, binary, home string, connections int, flags
 		c.Close()
 		return nil, err
 	}
-	return &board{cluster: c, connections: connections}, nil
+	return &board{cluster: c, binary: binary, connections: connections}, nil
 }
 
 func (b *board) pids() (out []int) {
@@ -54,12 +55,13 @@ func (b *board) open(ctx context.Context, callers int) (place, error) {
 	}
 	own, err := bench.OpenBoard(ctx, bench.Target{Endpoints: b.cluster.Endpoints(0), As: principal, Connections: b.connections,
 		Callers: callers, Size: valueSize})
-	return boardPlace{own, b.cluster, leader, newHTTPClient(callers), callers}, err
+	return boardPlace{own, b.cluster, b.binary, leader, newHTTPClient(callers), callers}, err
 }
 
 type boardPlace struct {
 	*bench.Board
 	cluster *localcluster.Cluster
+	binary  string
 	leader  *localcluster.Node
 	http    *http.Client
 	callers int

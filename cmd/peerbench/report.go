@@ -22,7 +22,7 @@ type row struct {
 	PeerOps      float64  `json:"peer_ops,omitempty"`
 	RaftboardP50 float64  `json:"raftboard_p50_ms,omitempty"`
 	PeerP50      float64  `json:"peer_p50_ms,omitempty"`
-	RaftboardGap float64  `json:"raftboard_gap_ms,omitempty"` // of failover and restart, of which the ratio is
+	RaftboardGap float64  `json:"raftboard_gap_ms,omitempty"` // of failover, restart and work-command, of which the ratio is
 	PeerGap      float64  `json:"peer_gap_ms,omitempty"`
 	OverWrite    float64  `json:"p99_over_write,omitempty"` // of watch: our deliveries' p99 to our writes'
 	Baseline     string   `json:"baseline,omitempty"`       // what stands in a peer's place
@@ -34,6 +34,7 @@ type row struct {
 	Peer         string   `json:"peer"`
 	Seconds      float64  `json:"seconds,omitempty"` // of the measured window
 	Writes       int      `json:"writes,omitempty"`  // before a restart
+	Items        int      `json:"items,omitempty"`   // of work and work-command
 }
 
 // timed tells whether the ratio is one of times, where less is better.
@@ -67,8 +68,9 @@ func (r *result) row() row {
 	delay := func(side int, percent float64) func(pair) float64 {
 		return func(p pair) float64 { return p[side].sample.Millis(percent) }
 	}
+	out.Items = r.pairs[0][0].items
 	switch r.workload {
-	case failover, failoverStopped, restart:
+	case failover, failoverStopped, restart, workCommand:
 		out.Writes = r.pairs[0][0].filled
 		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].gap.Seconds() * 1000 } }
 		out.RaftboardGap, out.PeerGap = of(speed(0)), of(speed(1))
@@ -78,6 +80,9 @@ func (r *result) row() row {
 	default:
 		out.Seconds = of(func(p pair) float64 { return p[0].sample.Seconds })
 		out.RaftboardOps, out.PeerOps = of(speed(0)), of(speed(1))
+		if r.workload == wholeWorkers {
+			break // an item's latency is its place in the backlog
+		}
 		out.RaftboardP50, out.PeerP50 = of(delay(0, 50)), of(delay(1, 50))
 		out.P50Ratio = of(func(p pair) float64 { return delay(0, 50)(p) / delay(1, 50)(p) })
 		out.P99Ratio = of(func(p pair) float64 { return delay(0, 99)(p) / delay(1, 99)(p) })
@@ -130,6 +135,8 @@ func printTable(w io.Writer, rows []row) error {
 				ours, theirs = fmt.Sprintf("%.0f ms", r.RaftboardGap), fmt.Sprintf("%.0f ms", r.PeerGap)
 			case r.Workload == streams:
 				ours, theirs = fmt.Sprintf("at most %.0f MiB", r.PeakMiB), fmt.Sprintf("%.0f MiB", r.FirstMiB)
+			case r.Workload == wholeWorkers:
+				ours, theirs = fmt.Sprintf("%.0f/s", r.RaftboardOps), fmt.Sprintf("%.0f/s", r.PeerOps)
 			default:
 				half = fmt.Sprintf("%.2f ×", r.P50Ratio)
 				ours = fmt.Sprintf("%.0f/s, p50 %.1f ms", r.RaftboardOps, r.RaftboardP50)

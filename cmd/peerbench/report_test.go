@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"math"
 	"os"
 	"path/filepath"
@@ -110,4 +111,33 @@ func TestTheChartShowsALowRateAndALongTimeAsLosses(t *testing.T) {
 	if want := `no round "ahead" 2.00 × "behind" 0.25 × "behind" 0.50 ×`; err != nil || got != want {
 		t.Errorf("got %s (%v), want %s", got, err, want)
 	}
+}
+
+func TestWorkersAreComparedByRateAndCommandsByTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		plan := options{workloads: []string{wholeWorkers, workCommand}, peers: peers(), callers: []int{1, 256}}.plan()
+		if len(plan) != 2 {
+			t.Fatalf("%d rows, want one for each workload", len(plan))
+		}
+		ours, theirs := took(t, 10*time.Millisecond), took(t, 20*time.Millisecond)
+		ours.items = 1000
+		plan[0].record(pair{ours, theirs}, nil, nil)
+		plan[1].record(pair{{gap: 4 * time.Second, items: 50}, {gap: time.Second}}, nil, nil)
+		rows := []row{plan[0].row(), plan[1].row()}
+		var report strings.Builder
+		image, err := drawChart(rows)
+		if err := errors.Join(err, printTable(&report, rows)); err != nil {
+			t.Fatal(err)
+		}
+		report.Write(image)
+		for _, want := range []string{
+			"| work | 256 | river | 2.00 × | 2.00–2.00 | – | 100/s | 50/s | 1 |",
+			"| work-command | 4 | xargs | 4.00 × | 4.00–4.00 | – | 4000 ms | 1000 ms | 1 |",
+			"Against River", ">1000 items, 256 workers<", "Against xargs", ">cat for 50 items, 4 at once<", ">0.25 ×<",
+		} {
+			if !strings.Contains(report.String(), want) {
+				t.Errorf("%q is not in:\n%s", want, report.String())
+			}
+		}
+	})
 }

@@ -11,7 +11,7 @@ const fillCallers = 128 // who make the writes that a node has to have again
 
 // restart measures how long a node that was killed takes from its start until it takes part again, with
 // what so many writes left. It led before, so the others have elected when it comes back.
-func (r *runner) restart(ctx context.Context, p place) (out outcome, err error) {
+func (r *runner) restart(ctx context.Context, p store) (out outcome, err error) {
 	work, err := p.work(ctx, underFailures)
 	if err != nil {
 		return out, err

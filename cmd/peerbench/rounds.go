@@ -20,6 +20,8 @@ type options struct {
 	peers        []string
 	watchers     int
 	writes       int // before a restart
+	items        int // of work
+	commands     int // of work-command
 	connections  int
 	warmup       time.Duration
 	duration     time.Duration
@@ -52,7 +54,8 @@ type pair [2]outcome
 type outcome struct {
 	sample *bench.Sample
 	writes *bench.Sample // of a fan-out: the writes behind its events
-	gap    time.Duration // of a failover, or a restart
+	gap    time.Duration // of a failover, a restart, or a run of commands
+	items  int           // of work and work-command
 	filled int           // writes before a restart
 	mib    float64       // of event streams
 }
@@ -79,8 +82,10 @@ func (o options) callersOf(workload string) []int {
 		return []int{fillCallers}
 	case httpVsGRPC, mcpVsGRPC:
 		return []int{1}
-	case setLong:
+	case setLong, wholeWorkers:
 		return []int{slices.Max(o.callers)}
+	case workCommand:
+		return []int{commandJobs}
 	}
 	return o.callers
 }
@@ -105,7 +110,7 @@ func (r *runner) run(ctx context.Context) error {
 	all := heats(r.results)
 	for round := range r.o.rounds {
 		for _, h := range all {
-			if h[0].workload != streams && h[0].workload != setLong {
+			if !slices.Contains([]string{streams, setLong, wholeWorkers}, h[0].workload) {
 				r.turns(ctx, round, h)
 			}
 		}
@@ -119,6 +124,10 @@ func (r *runner) run(ctx context.Context) error {
 			}
 		case setLong:
 			for round := range r.o.longRounds {
+				r.turns(ctx, round, h)
+			}
+		case wholeWorkers:
+			for round := range r.o.rounds {
 				r.turns(ctx, round, h)
 			}
 		}
@@ -214,20 +223,28 @@ func (r *runner) take(ctx context.Context, s system, name string, callers int) (
 	l := bench.Load{Callers: callers, Warmup: r.o.warmup, Duration: r.o.duration, Kind: bench.Kind}
 	switch name {
 	case failover:
-		return measureFailover(ctx, p, killed)
+		return measureFailover(ctx, p.(store), killed)
 	case failoverStopped:
-		return measureFailover(ctx, p, stopped)
+		return measureFailover(ctx, p.(store), stopped)
 	case restart:
-		return r.restart(ctx, p)
+		return r.restart(ctx, p.(store))
 	case watch:
 		if out.writes, out.sample, err = l.Fanout(ctx, r.o.watchers, p.(watchable).feed()); err != nil {
 			return out, err
 		}
 		return out, errors.Join(out.writes.Failed(), out.sample.Failed())
+	case wholeWorkers:
+		out.items = r.o.items
+		out.sample, err = l.Drain(ctx, p.(workerQueue).Backlog(out.items))
+		return out, err
+	case workCommand:
+		out.items = r.o.commands
+		out.gap, err = p.(commandRunner).runCommands(ctx, out.items)
+		return out, err
 	case setLong:
 		name, l.Duration = set, r.o.longDuration
 	}
-	work, err := p.work(ctx, name)
+	work, err := p.(store).work(ctx, name)
 	if err != nil {
 		return out, err
 	}

@@ -44,13 +44,13 @@ func CPUTime(pid int) (time.Duration, error) {
 	return times[0], err
 }
 
-// TreeTime is what this process has spent, its children that ended, and those that are named and live.
+// TreeTime is what this process has spent, and the named ones that live, each with its children that ended.
 func TreeTime(living []int) (time.Duration, error) {
 	times, err := cpuTimes(os.Getpid())
 	sum := times[0] + times[1]
 	for _, pid := range living {
-		own, failed := CPUTime(pid)
-		sum, err = sum+own, errors.Join(err, failed)
+		times, failed := cpuTimes(pid)
+		sum, err = sum+times[0]+times[1], errors.Join(err, failed)
 	}
 	return sum, err
 }

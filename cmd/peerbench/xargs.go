@@ -1,0 +1,72 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftboard/internal/profile"
+)
+
+const commandJobs = 4 // how many commands run at once in the workload work-command
+
+// runCommands posts n items, and then times `raftboard work` from its start to its exit.
+func (p boardPlace) runCommands(ctx context.Context, n int) (time.Duration, error) {
+	backlog := p.Backlog(n)
+	if err := backlog.Post(ctx); err != nil {
+		return 0, err
+	}
+	cmd := exec.CommandContext(ctx, p.binary, "work", "claims/*", "-j", strconv.Itoa(commandJobs), "--until-empty",
+		"--endpoints", strings.Join(p.cluster.Endpoints(0), ","), "--board", p.Name(), "--as", principal, "--", "cat")
+	_, took, err := timeCommand(cmd)
+	if err != nil {
+		return 0, err
+	}
+	stored, err := backlog.Stored(ctx)
+	if err == nil && stored != n {
+		err = fmt.Errorf("the board holds %d items of %d with their input and result", stored, n)
+	}
+	return took, err
+}
+
+// xargs starts the same commands and stores nothing, so it shows what starting them costs. It has no nodes.
+type xargs struct{ home string }
+
+type xargsPlace xargs
+
+func (x xargs) open(context.Context, int) (place, error) { return xargsPlace(x), nil }
+func (xargs) pids() []int                                { return nil }
+func (xargs) close() error                               { return nil }
+func (xargsPlace) close(context.Context) error           { return nil }
+
+// runCommands times n runs of cat, each on a file as large as an item.
+func (p xargsPlace) runCommands(ctx context.Context, n int) (time.Duration, error) {
+	if err := os.WriteFile(filepath.Join(p.home, "item"), bytes.Repeat([]byte("x"), valueSize), 0o600); err != nil {
+		return 0, err
+	}
+	cmd := exec.CommandContext(ctx, "xargs", "-P", strconv.Itoa(commandJobs), "-n", "1", "cat")
+	cmd.Dir, cmd.Stdin = p.home, strings.NewReader(strings.Repeat("item\n", n))
+	out, took, err := timeCommand(cmd)
+	if err == nil && len(out) != n*valueSize {
+		err = fmt.Errorf("the commands printed %d bytes of %d", len(out), n*valueSize)
+	}
+	return took, err
+}
+
+func timeCommand(cmd *exec.Cmd) (stdout []byte, took time.Duration, err error) {
+	var stderr bytes.Buffer
+	cmd.Env, cmd.Stderr = append(childEnv(), profile.Variable+"="+profile.None), &stderr
+	began := time.Now()
+	stdout, err = cmd.Output()
+	if took = time.Since(began); err != nil {
+		const tail = 1000 // work prints a line for each item
+		err = fmt.Errorf("%s: %w\n%s", filepath.Base(cmd.Path), err, stderr.Bytes()[max(0, stderr.Len()-tail):])
+	}
+	return stdout, took, err
+}
