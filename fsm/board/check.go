@@ -248,6 +248,9 @@ func Unknown(c *boardpb.Command) string {
 	if c.Op == nil && len(c.ProtoReflect().GetUnknown()) == 0 {
 		return "op"
 	}
+	if o := c.GetWorkBatch(); o != nil && allKnown(c, o) {
+		return ""
+	}
 	return unknownIn(c.ProtoReflect(), "command")
 }
 

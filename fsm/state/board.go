@@ -289,6 +289,8 @@ type idemOrder struct {
 	byTime  *btree.Map[string, string] // time id → id
 	byOwner *btree.Map[string, string] // principal NUL time id → id
 	count   map[string]int             // by principal
+
+	stepBytes int // of the remembered answers to work batches, also those in windows
 }
 
 func newIdemOrder() idemOrder {

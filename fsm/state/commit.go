@@ -317,6 +317,7 @@ func (x *Txn) commitKept(at uint64) {
 
 // follow keeps the order and the counts of idempotency keys; a loop's window has neither.
 func (o *idemOrder) follow(k *boardpb.Kept, n int) {
+	o.stepBytes += n * len(k.Steps)
 	i := strings.IndexAny(k.Id, "!/")
 	if i < 0 || k.Id[i] == '/' {
 		return

@@ -21,6 +21,7 @@ const (
 	loopMemory      = 2048 // with the answers that it remembers
 	recordMemory    = 640  // a message, a remembered answer, an audit record and the like
 	readersMemory   = 1024 // the readers of one record
+	stepByteMemory  = 4    // a byte of the remembered answer to a work batch: a window may have that much room to spare
 
 	postEventBytes = 256 // the text of the event of a post, for an estimate
 
@@ -92,7 +93,8 @@ func (b *board) priced() uint64 {
 		sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + retryMemory*b.retried + recordMemory*records +
-		loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()) + readersMemory*readerTable.on(b).len()
+		loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()) + readersMemory*readerTable.on(b).len() +
+		stepByteMemory*b.idem.stepBytes
 	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
 		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + b.newestPart().GetTotal()
 }

@@ -26,19 +26,26 @@ type window struct {
 type answer struct {
 	seq      uint64
 	from, to uint32 // in the window's text
+	steps    uint32 // bytes of its Steps
 	sum      Sum
 }
 
 func (w *window) textOf(a answer) []byte { return w.text[a.from:a.to] }
+
+// size is that of the answers that are not forgotten.
+func (w *window) size() (n int) {
+	for _, a := range w.answers {
+		n += int(a.to - a.from)
+	}
+	return n
+}
 
 // busyWindowBytes is the size that the text of a busy loop reaches, however few answers it keeps.
 const busyWindowBytes = 2048
 
 // repack moves the answers that are left to a new text, with room for at least so many more bytes.
 func (w *window) repack(more int) {
-	for _, a := range w.answers {
-		more += int(a.to - a.from)
-	}
+	more += w.size()
 	text := make([]byte, 0, max(2*more, min(2*cap(w.text), busyWindowBytes)))
 	for i, a := range w.answers {
 		w.answers[i].from = uint32(len(text))
@@ -58,16 +65,16 @@ func (w *window) find(seq uint64) (i int, found bool) {
 	return i, w.answers[i].seq == seq
 }
 
-// put adds an answer, and returns the digest of the one in whose place it stands.
-func (w *window) put(seq uint64, text []byte, sum Sum) (was Sum) {
+// put adds an answer with so many bytes of Steps, and returns the one in whose place it stands.
+func (w *window) put(seq uint64, text []byte, steps int, sum Sum) (was answer) {
 	if len(w.text)+len(text) > cap(w.text) {
 		w.repack(len(text))
 	}
-	a := answer{seq, uint32(len(w.text)), uint32(len(w.text) + len(text)), sum}
+	a := answer{seq, uint32(len(w.text)), uint32(len(w.text) + len(text)), uint32(steps), sum}
 	w.text = append(w.text, text...)
 	i, found := w.find(a.seq)
 	if found {
-		was = w.answers[i].sum
+		was = w.answers[i]
 		w.answers[i] = a
 		return was
 	}
@@ -208,7 +215,9 @@ func (x *Txn) commitAnswers(at uint64) {
 		if planted.Bug("M6") { // the bug: the window is in no snapshot, and so in no digest
 			sum = Sum{}
 		}
-		x.account(w.put(ch.seq, x.s.enc.written(), sum), sum)
+		was := w.put(ch.seq, x.s.enc.written(), len(ch.kept.Steps), sum)
+		x.account(was.sum, sum)
+		x.b.idem.stepBytes += len(ch.kept.Steps) - int(was.steps)
 	}
 	for i := range loopTable.staged(x).list {
 		if ch := &loopTable.staged(x).list[i]; ch.drop {
@@ -232,9 +241,13 @@ func (x *Txn) commitForgotten(at uint64, ch *answered) {
 	}
 	for _, a := range w.answers[from:to] {
 		x.account(a.sum, Sum{})
+		x.b.idem.stepBytes -= int(a.steps)
 	}
 	w = x.b.window(at, ch.loop)
 	w.answers = slices.Delete(w.answers, from, to)
+	if cap(w.text) > 4*busyWindowBytes && cap(w.text) > 4*w.size() { // the budget no longer counts the answers to large batches
+		w.repack(0)
+	}
 }
 
 // window is that of a loop, to be changed: what a View may hold is copied.
@@ -257,7 +270,8 @@ func loadKept(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	k := r.GetKept()
 	p := s.enc.packKept(b.name, k)
 	if loop, seq, ok := answerOf(k.Id); ok {
-		b.window(0, loop).put(seq, p.text(), p.sum)
+		was := b.window(0, loop).put(seq, p.text(), len(k.Steps), p.sum)
+		b.idem.stepBytes += len(k.Steps) - int(was.steps)
 		return p.sum
 	}
 	keptTable.on(b).put(0, k.Id, p, p.sum)
