@@ -43,16 +43,16 @@ func (e *UnfinishedError) Error() string {
 
 // Process is a running command that leads a process group.
 type Process struct {
-	group *platform.Group
-	ended chan error
+	group  *platform.Group
+	waited func() // tells the reaper
 	// Forget tells the guard to leave the group alone from now on.
 	Forget func()
 }
 
 // Start starts a command under the guard. It gets no controlling terminal, so a password prompt fails
-// instead of suspending the command for ever.
+// instead of suspending the command for ever. The caller must call Wait.
 func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
-	p := &Process{ended: make(chan error, 1)}
+	p := &Process{}
 	waited, err := g.reaper.spare(func() (pid int, err error) {
 		if p.group, err = platform.StartGroup(cmd, platform.OwnSession()); err != nil {
 			return 0, err
@@ -62,37 +62,41 @@ func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Forget = g.watch(cmd.Process.Pid)
-	go func() {
-		defer waited()
-		p.ended <- cmd.Wait()
-	}()
+	p.waited, p.Forget = waited, g.watch(cmd.Process.Pid)
 	return p, nil
 }
 
 // Wait waits for the command. If ctx ends first, Wait stops the group with SIGTERM and then SIGKILL,
 // and returns the cause of ctx however the command ended.
 func (p *Process) Wait(ctx context.Context) error {
-	select {
-	case err := <-p.ended:
-		err = exitError(err)
-		if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == 128+int(syscall.SIGTERM) {
-			p.awaitGroup(time.Now().Add(killAfter)) // a service manager may have signalled every process
-		}
-		return err
-	case <-ctx.Done():
+	ended, stopped := make(chan struct{}), make(chan struct{})
+	unhook := context.AfterFunc(ctx, func() {
+		defer close(stopped)
+		p.stop(ended)
+	})
+	err := exitError(p.group.Cmd.Wait())
+	p.waited()
+	close(ended)
+	if !unhook() {
+		<-stopped
+		return context.Cause(ctx)
 	}
+	if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == 128+int(syscall.SIGTERM) {
+		p.awaitGroup(time.Now().Add(killAfter)) // a service manager may have signalled every process
+	}
+	return err
+}
+
+// stop ends the group. ended is closed when its leader has ended.
+func (p *Process) stop(ended <-chan struct{}) {
 	p.group.Terminate()
 	deadline := time.Now().Add(killAfter)
 	select {
-	case <-p.ended:
+	case <-ended:
 		p.awaitGroup(deadline)
-		p.group.Kill()
 	case <-time.After(killAfter):
-		p.group.Kill()
-		<-p.ended
 	}
-	return context.Cause(ctx)
+	p.group.Kill()
 }
 
 // awaitGroup waits until the group is empty. A shell dies of SIGTERM at once, while the program that it

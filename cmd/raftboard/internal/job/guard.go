@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"raftboard/internal/platform"
 )
@@ -88,7 +89,7 @@ func (g *Guard) Close() error {
 func RunGuard(input io.Reader) (loops []string) {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // a service manager sends these to every process
 	groups := map[int]bool{}
-	for lines := bufio.NewScanner(input); lines.Scan(); {
+	for lines := bufio.NewScanner(&unhurried{input: input}); lines.Scan(); {
 		switch n, err := strconv.ParseInt(lines.Text(), 10, 32); {
 		case err != nil:
 			if id, isLoop := strings.CutPrefix(lines.Text(), loopPrefix); isLoop && !slices.Contains(loops, id) {
@@ -106,4 +107,23 @@ func RunGuard(input io.Reader) (loops []string) {
 		platform.KillOrphanedGroup(group)
 	}
 	return loops
+}
+
+// guardPause lets the lines of short commands gather in the pipe, so that the guard does not wake for each. The guard
+// may learn of the worker's death two pauses late.
+const guardPause = 10 * time.Millisecond
+
+// unhurried pauses after each read that has emptied its input.
+type unhurried struct {
+	input   io.Reader
+	emptied bool
+}
+
+func (u *unhurried) Read(p []byte) (int, error) {
+	if u.emptied {
+		time.Sleep(guardPause)
+	}
+	n, err := u.input.Read(p)
+	u.emptied = n < len(p)
+	return n, err
 }

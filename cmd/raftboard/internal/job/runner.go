@@ -21,6 +21,9 @@ var ErrNotStarted = errors.New("the command did not start")
 // filter such as `exec > >(tee log)` needs a moment; a daemon would keep it open for ever.
 const flushTime = 2 * time.Second
 
+// shortCommand is how long a command's output is read without goroutines. Its log and its stop can be this late.
+const shortCommand = 20 * time.Millisecond
+
 // Runner runs one command for many items. It is safe for concurrent use.
 type Runner struct {
 	Argv  []string
@@ -68,19 +71,22 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(l
 func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {
 	cmd := exec.Command(r.Argv[0], r.Argv[1:]...)
 	cmd.Env = env
-	outPipe, err := copyTo(stdout)
+	outPipe, err := pipeTo(stdout)
 	if err != nil {
 		return notStarted(err)
 	}
-	defer outPipe.close()
-	errPipe, err := copyTo(stderr)
+	defer outPipe.Close()
+	errPipe, err := pipeTo(stderr)
 	if err != nil {
 		return notStarted(err)
 	}
-	defer errPipe.close()
-	cmd.Stdout, cmd.Stderr = outPipe.w, errPipe.w
-	stdin, err := cmd.StdinPipe()
-	if err != nil {
+	defer errPipe.Close()
+	cmd.Stdout, cmd.Stderr = outPipe.W, errPipe.W
+	var stdin io.WriteCloser
+	if filled := platform.FilledPipe(input); filled != nil {
+		defer func() { _ = filled.Close() }()
+		cmd.Stdin = filled
+	} else if stdin, err = cmd.StdinPipe(); err != nil {
 		return notStarted(err)
 	}
 	process, err := r.Guard.Start(cmd)
@@ -90,10 +96,17 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	defer process.Forget()
 	group := process.group
 	defer group.Kill()
-	go func() { // A command need not read its input. Wait closes the pipe, which ends this write.
-		_, _ = stdin.Write(input)
-		_ = stdin.Close()
-	}()
+	_, _ = outPipe.W.Close(), errPipe.W.Close()
+	if stdin != nil {
+		go func() { // A command need not read its input. Wait closes the pipe, which ends this write.
+			_, _ = stdin.Write(input)
+			_ = stdin.Close()
+		}()
+	}
+	if !platform.ReadBriefly(shortCommand, outPipe.OutputPipe, errPipe.OutputPipe) {
+		outPipe.copyRest()
+		errPipe.copyRest()
+	}
 	err = process.Wait(ctx)
 	deadline := time.Now().Add(flushTime)
 	outOpen, errOpen := outPipe.finish(deadline, group), errPipe.finish(deadline, group)
@@ -112,22 +125,25 @@ func notStarted(err error) error {
 
 // pipe carries one output of a command to a writer.
 type pipe struct {
-	r, w   *os.File
+	*platform.OutputPipe
 	to     io.Writer
-	copied chan error
+	copied chan error // nil unless copyRest was called
 }
 
-func copyTo(to io.Writer) (*pipe, error) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		return nil, err
-	}
-	p := &pipe{r: r, w: w, to: to, copied: make(chan error, 1)}
+func pipeTo(to io.Writer) (*pipe, error) {
+	p, err := platform.NewOutputPipe()
+	return &pipe{OutputPipe: p, to: to}, err
+}
+
+// copyRest copies an output that has not come to its end yet.
+func (p *pipe) copyRest() {
+	p.copied = make(chan error, 1)
+	rest := p.Rest()
 	go func() {
-		_, err := io.Copy(to, r)
+		_, _ = p.to.Write(p.Early) // these writers cannot fail
+		_, err := io.Copy(p.to, rest)
 		p.copied <- err
 	}()
-	return p, nil
 }
 
 // largestPipe is the most that a pipe can hold.
@@ -135,8 +151,11 @@ const largestPipe = 1 << 20
 
 // finish waits for the end of the output, and tells whether a process kept it open past the deadline.
 func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen bool) {
-	_ = p.w.Close()
-	if p.r.SetReadDeadline(deadline) != nil { // a pipe of Windows has no deadline, so its writers must end
+	if p.copied == nil {
+		_, _ = p.to.Write(p.Early)
+		return false
+	}
+	if p.Rest().SetReadDeadline(deadline) != nil { // a pipe of Windows has no deadline, so its writers must end
 		kill := time.AfterFunc(time.Until(deadline), writers.Kill)
 		<-p.copied
 		return !kill.Stop()
@@ -145,7 +164,7 @@ func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen boo
 		return false
 	}
 	// If this process was slow, the command's own output is still in the pipe. These reads do not block.
-	raw, err := p.r.SyscallConn()
+	raw, err := p.Rest().SyscallConn()
 	if err != nil {
 		return true
 	}
@@ -157,5 +176,3 @@ func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen boo
 	})
 	return keptOpen
 }
-
-func (p *pipe) close() { _, _ = p.w.Close(), p.r.Close() }

@@ -62,18 +62,20 @@ func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 
 func TestOutputThatIsStillInThePipeAtTheDeadlineIsKept(t *testing.T) {
 	var got bytes.Buffer
-	p, err := copyTo(&got)
+	p, err := pipeTo(&got)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer p.close()
+	defer p.Close()
 	past := time.Unix(1, 0)
-	if err := p.r.SetReadDeadline(past); err != nil {
+	if err := p.Rest().SetReadDeadline(past); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.w.WriteString("the end"); err != nil {
+	p.copyRest()
+	if _, err := p.W.WriteString("the end"); err != nil {
 		t.Fatal(err)
 	}
+	_ = p.W.Close()
 	if keptOpen := p.finish(past, nil); keptOpen || got.String() != "the end" {
 		t.Errorf("read %q, kept open: %v", got.String(), keptOpen)
 	}
