@@ -1,4 +1,4 @@
-// Package job runs a user's command for one item, on behalf of raftboard run and raftboard work.
+// Package job runs a user's command for one item or a batch, on behalf of raftboard run and raftboard work.
 //
 // Each command leads a process group, so that Ctrl-C on the terminal does not reach it and so that it
 // can be stopped together with everything it started. A Runner also feeds it the item, and turns its

@@ -66,6 +66,19 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(l
 	return resultOf(stdout.data, r.Text)
 }
 
+// RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it
+// has printed count however it ends. The error is the fate of the keys without an answer, and is nil if there are none.
+func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env []string, log func(line string)) (map[string]Answer, error) {
+	stdout, stderr := newAnswers(keys, log), &errorLog{log: log}
+	err := r.execute(ctx, lines, env, stdout, stderr)
+	stdout.endLine()
+	stderr.flush()
+	if exit, ok := errors.AsType[*ExitError](err); ok {
+		exit.Output = cmp.Or(stderr.tail, stdout.log.tail)
+	}
+	return stdout.collect(err)
+}
+
 // execute copies the output itself, because exec.Cmd either waits for every process that holds a
 // pipe or, with WaitDelay, drops what it has not read yet.
 func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {

@@ -32,13 +32,15 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish bool) (
 		"RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
 		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef())
-	if urls != nil { // an inherited URL belongs to another cluster, so it must go even if none is found
-		env = slices.DeleteFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "RAFTBOARD_URL=") })
-		if list := urls.current(held.Context()); list != "" {
-			env = append(env, "RAFTBOARD_URL="+list)
-		}
-	}
-	return env, cleanUp, nil
+	return urls.addTo(held.Context(), env), cleanUp, nil
+}
+
+// batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item,
+// because inherited ones would belong to the item of an outer worker.
+func (a *app) batchEnv(ctx context.Context, loop *client.Loop, urls *nodeURLs) []string {
+	return urls.addTo(ctx, append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
+		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
+		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT="))
 }
 
 func writeNeeds(needs []*boardpb.Need) (path string, err error) {
@@ -77,6 +79,18 @@ func (a *app) urlsToFind() *nodeURLs {
 		return nil
 	}
 	return &nodeURLs{cluster: a.remote.Conn.Cluster(), list: a.g.ProfileURLs()}
+}
+
+// addTo sets the variable in an environment. An inherited URL belongs to another cluster, so it must go even if none is found.
+func (u *nodeURLs) addTo(ctx context.Context, env []string) []string {
+	if u == nil {
+		return env
+	}
+	env = slices.DeleteFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "RAFTBOARD_URL=") })
+	if list := u.current(ctx); list != "" {
+		env = append(env, "RAFTBOARD_URL="+list)
+	}
+	return env
 }
 
 // current returns the URLs, separated by commas. It keeps the old ones if no node answers.

@@ -31,6 +31,7 @@ const (
 func (a *app) workerCommand() *cobra.Command {
 	var opts client.WorkOptions
 	var runner job.Runner
+	var batch int
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue",
 		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
@@ -43,11 +44,17 @@ For one coding agent on each item: raftboard work 'claims/*' --require-finish --
 The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
 only logged, and an exit without a completion fails the attempt.
 
+With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
+and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
+error may add "park":true or "retry_after":"30s". If CMD crashes or --time-limit is over, the answers
+that it has printed count and the other items fail. On a later attempt, an item runs alone.
+
 The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
 items. With --until-empty, work exits with 0 when all items are done or cancelled, and with 4 when
 only parked and stuck items remain. It keeps waiting while the queue is open.
 
-raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets:
+raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets these
+variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_KEY, RAFTBOARD_ATTEMPT       the item's key, and the number of this attempt
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
@@ -55,7 +62,9 @@ raftboard commands inside CMD use the same nodes, board, name and lease. CMD als
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back`,
 		Example: `raftboard post claims/greet hello --text
-raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
+raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z
+raftboard post claims/echo hello --text
+raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/'`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			switch {
@@ -67,6 +76,11 @@ raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 				return exitcode.Usagef("--retry-after 1ms retries at once", "--retry-after %v is not between 1ms and 24h", opts.RetryAfter)
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
+			}
+			if c.Flags().Changed("batch") {
+				if err := checkBatch(batch, &runner); err != nil {
+					return err
+				}
 			}
 			if !c.Flags().Changed("prompt") {
 				runner.Prompt = runner.RequireFinish && isAgentHost(args[1])
@@ -98,9 +112,10 @@ raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = attemptsFor(opts.Pattern, described.GetHead().GetSettings())
 			}
-			return a.work(ctx, b, opts, &runner)
+			return a.work(ctx, b, opts, batch, &runner)
 		}})
 	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "run this many commands at once")
+	c.Flags().IntVar(&batch, "batch", 0, "give each command up to this many items as JSON Lines (default: one item, as it is)")
 	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit once no item can still succeed and the queue is not open (default: wait for more)")
 	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0,
 		"park an item after this many attempts; 0 leaves that to the namespace (default: the namespace's max_attempts, or 3)")
@@ -130,80 +145,127 @@ func attemptsFor(pattern string, settings *boardpb.BoardSettings) uint32 {
 	return attempts
 }
 
-func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, runner *job.Runner) error {
+// workRun is one run of raftboard work.
+type workRun struct {
+	*app
+	runner      *job.Runner
+	display     *workDisplay
+	urls        *nodeURLs
+	timeLimit   time.Duration
+	loopPerItem bool
+	claiming    context.Context // ends at the first signal
+	aborted     context.Context // ends at the second
+}
+
+// work runs the worker. With a batch of 0, each command gets one bare item.
+func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, runner *job.Runner) error {
 	guard, stopGuard, err := a.console.StartGuard()
 	if err != nil {
 		return err
 	}
 	defer stopGuard()
 	runner.Guard = guard
-	display, urls := &workDisplay{a: a, untilEmpty: opts.UntilEmpty}, a.urlsToFind()
+	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty}
 	aborted, stopSignals := watchWorkerSignals(display.say)
 	defer stopSignals()
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
-	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
-		guard.WatchLoop(lease.Loop().ID())
-		running, stop := commandContext(itemCtx, aborted, lease, opts.TimeLimit)
-		result, err := a.workLoggedIn(func() ([]byte, error) { return a.workOn(running, lease, runner, urls, display) })
-		stop()
-		if opts.LoopPerItem {
-			context.AfterFunc(lease.Context(), func() { guard.ForgetLoop(lease.Loop().ID()) })
-			lease.EndedElsewhere(aborted) // if it has, the worker sends nothing that the board would refuse
-		}
-		if errors.Is(err, job.ErrNotStarted) || cli.SignalledWithUs(ctx, err) {
-			err = fmt.Errorf("%w: %w", client.ErrStopWork, err)
-		}
-		return client.Done{Result: result}, err
-	})
+	w := &workRun{app: a, runner: runner, display: display, urls: a.urlsToFind(), timeLimit: opts.TimeLimit,
+		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted}
+	if batch == 0 {
+		err = b.Work(ctx, opts, w.workOnItem)
+	} else {
+		err = w.workInBatches(b, opts, batch)
+	}
 	if err == nil && (aborted.Err() != nil || ctx.Err() != nil && opts.UntilEmpty) {
 		err = context.Canceled
 	}
 	return display.finish(err)
 }
 
-// workLoggedIn stops the worker once its commands have lost their login, because they would fail every item.
-func (a *app) workLoggedIn(work func() ([]byte, error)) (result []byte, err error) {
-	gone := a.g.CheckLogin()
-	if gone == nil {
-		if result, err = work(); err != nil {
-			gone = a.g.CheckLogin()
-		}
+func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done client.Done, err error) {
+	w.runner.Guard.WatchLoop(lease.Loop().ID())
+	running, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
+	if err = w.checkLogin(); err == nil {
+		done.Result, err = w.runFor(running, lease)
 	}
-	if gone != nil {
-		return nil, fmt.Errorf("%w: %w", client.ErrStopWork, gone)
+	stop()
+	if w.loopPerItem {
+		w.forgetLoopAfter(lease)
+		lease.EndedElsewhere(w.aborted) // if it has, the worker sends nothing that the board would refuse
 	}
-	return result, err
+	return done, w.blame(err)
 }
 
-// workOn runs the command for one item.
-func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runner, urls *nodeURLs, display *workDisplay) ([]byte, error) {
+// forgetLoopAfter takes a loop from the guard once its last lease has ended.
+func (w *workRun) forgetLoopAfter(leases ...*client.Lease) {
+	go func() {
+		for _, lease := range leases {
+			<-lease.Context().Done()
+		}
+		w.runner.Guard.ForgetLoop(leases[0].Loop().ID())
+	}()
+}
+
+// checkLogin stops the worker once its commands have lost their login, because they would fail every item.
+func (w *workRun) checkLogin() error {
+	if gone := w.g.CheckLogin(); gone != nil {
+		return fmt.Errorf("%w: %w", client.ErrStopWork, gone)
+	}
+	return nil
+}
+
+// blame makes a failure that is not the item's fault stop the worker, which gives the item back.
+func (w *workRun) blame(err error) error {
+	if err == nil {
+		return nil
+	}
+	if gone := w.checkLogin(); gone != nil {
+		return gone
+	}
+	if errors.Is(err, job.ErrNotStarted) || cli.SignalledWithUs(w.claiming, err) {
+		return fmt.Errorf("%w: %w", client.ErrStopWork, err)
+	}
+	return err
+}
+
+func (w *workRun) inputOf(ctx context.Context, lease *client.Lease) ([]byte, error) {
 	// An outage must end the lease before it fails this read, which would count against the item.
-	reading, cancel := context.WithTimeout(ctx, lease.Duration()+a.g.Timeout)
+	reading, cancel := context.WithTimeout(ctx, lease.Duration()+w.g.Timeout)
 	defer cancel()
-	input, err := lease.Input(reading)
+	return lease.Input(reading)
+}
+
+// runFor runs the command for one item.
+func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, error) {
+	input, err := w.inputOf(ctx, lease)
 	if err != nil {
 		return nil, err
 	}
-	env, cleanUp, err := a.childEnv(lease, urls, runner.RequireFinish)
+	env, cleanUp, err := w.childEnv(lease, w.urls, w.runner.RequireFinish)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	if runner.Prompt {
+	if w.runner.Prompt {
 		input = promptFor(lease, input)
 	}
-	result, err := runner.Run(ctx, input, env, func(line string) { display.say("[" + lease.Key() + "] " + line) })
+	result, err := w.runner.Run(ctx, input, env, func(line string) { w.display.say("[" + lease.Key() + "] " + line) })
+	return result, w.explain(lease, err)
+}
+
+// explain words what a command's error means for an item.
+func (w *workRun) explain(lease *client.Lease, err error) error {
 	switch {
 	case errors.Is(err, client.ErrItemCancelled), errors.Is(err, client.ErrTimeLimit):
-		display.stopped.Store(lease.Key(), true)
+		w.display.stopped.Store(lease.Key(), true)
 	case errors.Is(err, client.ErrLost):
-		err = a.leaseLost(lease)
+		return w.leaseLost(lease)
 	case errors.Is(err, job.ErrTooLarge):
-		err = client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), a.g.Board))
+		return client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
 	}
-	return result, err
+	return err
 }
 
 // watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends the

@@ -1,0 +1,265 @@
+package job
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Answer is what the command of a batch has printed for one item.
+type Answer struct {
+	Result     []byte
+	Err        error // if set, there is no result
+	Park       bool
+	RetryAfter time.Duration // above 0, the item is postponed
+}
+
+const (
+	// longestAnswer leaves room for the largest result in a line that also repeats its line of input.
+	longestAnswer = 4 * state.MaxValueBytes
+	answerForm    = `{"key":…,"result":…} or {"key":…,"error":"…"}`
+)
+
+// answers reads the JSON Lines that the command of a batch prints. It holds one line, and one answer for each item.
+type answers struct {
+	items map[string]*answered
+	log   *errorLog // for the lines that answer nothing
+
+	line     []byte
+	overlong bool
+	number   int    // of the lines that have ended
+	stray    string // what is wrong with the first line that names no item of the batch
+	warned   bool   // of an unknown field
+}
+
+type answered struct {
+	*Answer        // nil until a line answers
+	line    int    // that answered
+	flaw    string // of the first line that names the item and does not answer
+}
+
+func newAnswers(keys []string, log func(string)) *answers {
+	a := &answers{items: make(map[string]*answered, len(keys)), log: &errorLog{log: log}}
+	for _, key := range keys {
+		a.items[key] = &answered{}
+	}
+	return a
+}
+
+func (a *answers) Write(p []byte) (int, error) {
+	for part := range bytes.Lines(p) {
+		room := longestAnswer - len(a.line)
+		a.line, a.overlong = append(a.line, part[:min(len(part), room)]...), a.overlong || len(part) > room
+		if part[len(part)-1] == '\n' {
+			a.endLine()
+		}
+	}
+	return len(p), nil
+}
+
+// endLine takes the line that has gathered. The last one needs no newline.
+func (a *answers) endLine() {
+	line, overlong := bytes.TrimSpace(bytes.TrimPrefix(a.line, []byte("\ufeff"))), a.overlong
+	a.line, a.overlong = a.line[:0], false
+	if a.number++; len(line) == 0 && !overlong {
+		return
+	}
+	fields, flaw := fieldsOf(line)
+	var key string
+	named := json.Unmarshal(fields["key"], &key) == nil
+	item := a.items[key]
+	var answer *Answer
+	switch {
+	case overlong && item != nil:
+		answer = &Answer{Err: ErrTooLarge}
+	case overlong:
+		flaw = fmt.Sprintf("is longer than %d bytes", longestAnswer)
+	case flaw != "":
+	case !named:
+		flaw = `has no "key" that is a string`
+	case item == nil:
+		flaw = "has a key that is not in this batch"
+	default:
+		answer, flaw = answerOf(fields)
+	}
+	switch {
+	case answer == nil:
+		a.reject(item, flaw, line)
+	case item.Answer == nil:
+		item.Answer, item.line = answer, a.number
+		a.warnOfUnknown(fields)
+	case item.line > 0 && !answer.equals(item.Answer):
+		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number)}
+		item.line = 0
+	}
+}
+
+// reject logs a line that answers nothing, and keeps its flaw for the reason of the items that stay without an answer.
+func (a *answers) reject(item *answered, flaw string, line []byte) {
+	flaw = fmt.Sprintf("line %d of the output %s", a.number, flaw)
+	if item != nil {
+		item.flaw = cmp.Or(item.flaw, flaw)
+	} else {
+		a.stray = cmp.Or(a.stray, flaw)
+	}
+	const shown = 1 << 10
+	if len(line) > shown {
+		line = append(bytes.ToValidUTF8(line[:shown], nil), "…"...)
+	}
+	_, _ = fmt.Fprintf(a.log, "warning: %s: %s\n", flaw, line) // it cannot fail
+}
+
+// warnOfUnknown points out, once for a batch, that a field is not stored. A filter may pass on the fields of its input.
+func (a *answers) warnOfUnknown(fields map[string]json.RawMessage) {
+	for name := range fields {
+		switch name {
+		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result":
+		default:
+			if !a.warned {
+				a.warned = true
+				_, _ = fmt.Fprintf(a.log, "warning: the field %.40q in line %d of the output is ignored; put it inside \"result\" to store it\n", name, a.number)
+			}
+		}
+	}
+}
+
+// fieldsOf splits a JSON object. Together with a flaw, it returns the fields before it, which may name the item.
+func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
+	const notOneObject = "is not one JSON object; print one a line, as jq -c does, and log to stderr"
+	if bytes.IndexByte(line, 0) >= 0 { // as in UTF-16
+		return nil, "is not UTF-8, or contains a NUL"
+	}
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	if first, _ := decoder.Token(); first != json.Delim('{') || len(line) == 1 {
+		return nil, notOneObject
+	}
+	invalid := func(err error) string {
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return "ends in the middle of its JSON object"
+		}
+		return fmt.Sprintf("is not valid JSON (%v)", err)
+	}
+	for fields = map[string]json.RawMessage{}; decoder.More(); {
+		token, err := decoder.Token()
+		var value json.RawMessage
+		if err == nil {
+			err = decoder.Decode(&value)
+		}
+		if err != nil {
+			return fields, invalid(err)
+		}
+		name, _ := token.(string) // the decoder has checked it
+		if fields[name] != nil {
+			return fields, fmt.Sprintf("has the field %.40q twice", name)
+		}
+		fields[name] = value
+	}
+	switch _, err := decoder.Token(); {
+	case err != nil:
+		return fields, invalid(err)
+	case decoder.InputOffset() < int64(len(line)):
+		return fields, notOneObject
+	case !utf8.Valid(line):
+		return fields, "is not UTF-8"
+	}
+	return fields, ""
+}
+
+// answerOf reads the fields of a line. Many programs print every field, so null and false count as absent, except in the result.
+func answerOf(fields map[string]json.RawMessage) (_ *Answer, flaw string) {
+	given := func(name string) bool {
+		value := string(fields[name])
+		return value != "" && value != "null" && value != "false"
+	}
+	text := func(name string) (s string) {
+		if given(name) && json.Unmarshal(fields[name], &s) != nil {
+			return string(fields[name]) // a number, or a provider's error object
+		}
+		return s
+	}
+	answer, result := &Answer{Park: given("park")}, fields["result"]
+	if delay := text("retry_after"); delay != "" {
+		if _, err := strconv.ParseFloat(delay, 64); err == nil { // seconds, as in the header Retry-After
+			delay += "s"
+		}
+		d, err := time.ParseDuration(delay)
+		if err != nil || d < 0 {
+			return nil, `has a "retry_after" that is neither seconds nor a duration such as "30s"`
+		}
+		// A zero beside a result is a field that was not set.
+		if d > 0 || result == nil || string(result) == "null" {
+			answer.RetryAfter = max(d, time.Millisecond)
+		}
+	}
+	reason := startOf(text("error"))
+	switch {
+	case answer.Park && string(fields["park"]) != "true":
+		return nil, `has a "park" that is neither true nor false`
+	case answer.Park && answer.RetryAfter > time.Millisecond:
+		return nil, `has both "park" and "retry_after", which exclude each other`
+	case reason != "" || answer.Park || answer.RetryAfter > 0 || given("error") && (result == nil || string(result) == "null"):
+		answer.Err = errors.New(cmp.Or(reason, "the command gave no reason"))
+	case result == nil:
+		return nil, `has neither "result" nor "error"`
+	case len(result) > state.MaxValueBytes:
+		answer.Err = ErrTooLarge
+	default:
+		if code, _, why := board.CheckJSON(result); code != boardpb.Code_CODE_UNSPECIFIED {
+			answer.Err = fmt.Errorf("the result is not JSON that a board accepts: %s", why)
+		} else {
+			answer.Result = result
+		}
+	}
+	return answer, ""
+}
+
+// startOf words the start of an error's text for a reason.
+func startOf(text string) string {
+	text = render.Safe(strings.Join(strings.Fields(terminalCode.ReplaceAllString(text, "")), " "))
+	if len(text) > reasonBytes {
+		return strings.ToValidUTF8(text[:reasonBytes], "") + "…"
+	}
+	return text
+}
+
+func (a *Answer) equals(b *Answer) bool {
+	return bytes.Equal(a.Result, b.Result) && fmt.Sprint(a.Err) == fmt.Sprint(b.Err) && a.Park == b.Park && a.RetryAfter == b.RetryAfter
+}
+
+// collect returns the answers. If some items have none, the error says why. ended is how the command ended.
+func (a *answers) collect(ended error) (map[string]Answer, error) {
+	all := make(map[string]Answer, len(a.items))
+	for key, item := range a.items {
+		switch {
+		case item.Answer != nil:
+			all[key] = *item.Answer
+		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
+			all[key] = Answer{Err: errors.New(item.flaw)}
+		}
+	}
+	const unanswered = "the command printed no answer for the item"
+	switch {
+	case len(all) == len(a.items):
+		if exit, exited := errors.AsType[*ExitError](ended); exited {
+			a.log.log(fmt.Sprintf("warning: the command ended with %d after it had answered every item; the answers count", exit.Status))
+		}
+		return all, nil
+	case ended != nil:
+		return all, ended
+	case a.stray != "":
+		return all, fmt.Errorf("%s, and %s", unanswered, a.stray)
+	}
+	return all, fmt.Errorf("%s; for each line of its input it must print %s", unanswered, answerForm)
+}

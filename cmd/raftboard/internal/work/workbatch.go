@@ -1,0 +1,153 @@
+package work
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/state"
+)
+
+// batchGrace is how much longer than --time-limit the board lets a batch last. The worker stops the command at the
+// limit, which can take 12 s, and then needs the leases to store the results that the command had printed.
+const batchGrace = 20 * time.Second
+
+func checkBatch(size int, runner *job.Runner) error {
+	switch {
+	case size < 1 || size > client.MaxBatch:
+		return exitcode.Usagef("--batch 32; add -j to run several batches at once", "--batch %d is not between 1 and %d", size, client.MaxBatch)
+	case runner.RequireFinish || runner.Prompt:
+		return exitcode.Usagef("leave out --batch", "--require-finish and --prompt give an agent one item, and --batch gives a command several")
+	case runner.Text:
+		return exitcode.Usagef(`leave out --text, and print {"key":…,"result":"TEXT"}`, "with --batch, each result is the JSON in its line of the output")
+	}
+	return nil
+}
+
+// itemLine is what the command of a batch reads for one item.
+type itemLine struct {
+	Key           string          `json:"key"`
+	Value         json.RawMessage `json:"value"`
+	Attempt       uint32          `json:"attempt"`
+	Lease         string          `json:"lease"`
+	Needs         []needField     `json:"needs,omitempty"`
+	Note          string          `json:"note,omitempty"`
+	EarlierResult string          `json:"earlier_result,omitempty"`
+}
+
+type needField struct {
+	Key       string `json:"key"`
+	ResultRef string `json:"result_ref,omitempty"`
+}
+
+func (w *workRun) workInBatches(b *client.Board, opts client.WorkOptions, size int) error {
+	if longest := state.MaxDelayMs * time.Millisecond; opts.TimeLimit > 0 && opts.TimeLimit <= longest {
+		opts.TimeLimit = min(opts.TimeLimit+batchGrace, longest)
+	}
+	if opts.MaxAttempts == 1 && size > 1 {
+		w.display.say("note: with --max-attempts 1, a crash parks every item of its batch that has no answer yet; with 2, each gets a try alone")
+	}
+	return b.WorkBatch(w.claiming, opts, size, func(_ context.Context, leases []*client.Lease) ([]client.ItemResult, error) {
+		w.runner.Guard.WatchLoop(leases[0].Loop().ID())
+		if w.loopPerItem {
+			w.forgetLoopAfter(leases...)
+		}
+		if err := w.checkLogin(); err != nil {
+			return nil, err
+		}
+		return w.workOnBatch(leases), nil
+	})
+}
+
+// workOnBatch runs the command once, and returns a result for each item.
+func (w *workRun) workOnBatch(leases []*client.Lease) (results []client.ItemResult) {
+	running, stop := w.batchContext(leases)
+	defer stop()
+	var lines bytes.Buffer
+	var given []*client.Lease
+	var keys []string
+	for _, lease := range leases {
+		if err := w.writeItem(running, &lines, lease); err != nil {
+			results = append(results, client.ItemResult{Lease: lease, Err: err})
+		} else {
+			given, keys = append(given, lease), append(keys, lease.Key())
+		}
+	}
+	if len(given) == 0 {
+		return results
+	}
+	prefix := "[" + keys[0] + "] "
+	if len(keys) > 1 {
+		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
+	}
+	env := w.batchEnv(running, leases[0].Loop(), w.urls)
+	answers, failure := w.runner.RunBatch(running, keys, lines.Bytes(), env, func(line string) { w.display.say(prefix + line) })
+	failure = w.blame(failure)
+	for _, lease := range given {
+		answer, answered := answers[lease.Key()]
+		err := failure
+		switch {
+		case answer.Park:
+			err = client.Permanent(answer.Err)
+		case answer.RetryAfter > 0:
+			err = client.RetryAfter(answer.RetryAfter, answer.Err)
+		case answered:
+			err = w.blame(answer.Err)
+		}
+		results = append(results, client.ItemResult{Lease: lease, Done: client.Done{Result: answer.Result}, Err: w.explain(lease, err)})
+	}
+	return results
+}
+
+// batchContext ends when the command of a batch must be stopped: on an abort, at the time limit, or once none of its
+// items needs it any more.
+func (w *workRun) batchContext(leases []*client.Lease) (context.Context, context.CancelFunc) {
+	ctx, stop := context.WithCancelCause(context.Background())
+	var overdue <-chan time.Time
+	if w.timeLimit > 0 {
+		overdue = time.After(w.timeLimit)
+	}
+	go func() {
+		var cause error
+		for _, lease := range leases {
+			needed, release := commandContext(lease.Context(), w.aborted, lease, 0)
+			select {
+			case <-needed.Done():
+				cause = context.Cause(needed)
+			case <-overdue:
+				stop(fmt.Errorf("%w of %v", client.ErrTimeLimit, w.timeLimit))
+			case <-w.aborted.Done():
+				stop(client.ErrAborted)
+			case <-ctx.Done():
+			}
+			if release(); ctx.Err() != nil {
+				return
+			}
+		}
+		stop(cause)
+	}()
+	return ctx, func() { stop(nil) }
+}
+
+func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, lease *client.Lease) error {
+	input, err := w.inputOf(ctx, lease)
+	if err != nil {
+		return err
+	}
+	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(),
+		Note: lease.Retried().GetNote(), EarlierResult: lease.Retried().GetResultRef()}
+	if len(input) > 0 {
+		line.Value = input
+	}
+	for _, need := range lease.Needs() {
+		line.Needs = append(line.Needs, needField{need.GetKey(), need.GetResultRef()})
+	}
+	encoder := json.NewEncoder(to)
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(line)
+}
