@@ -140,7 +140,11 @@ func startPostgres(ctx context.Context, bin, home string) (_ *postgresCluster, e
 			return nil, err
 		}
 	}
-	return c, nil
+	// go.mod pins the versions of the other peers, but this one depends on the machine.
+	return c, c.admin(ctx, func(conn *pgx.Conn) error {
+		_, err := fmt.Fprintf(os.Stderr, "\npeerbench: River runs on Postgres %s from %s\n", conn.PgConn().ParameterStatus("server_version"), bin)
+		return err
+	})
 }
 
 // postgresOwner returns nil unless this process is root, which Postgres refuses to be. It then hands home to the user nobody.
