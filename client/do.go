@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/planted"
 	wirepb "raftboard/transport/pb"
 )
@@ -92,7 +93,8 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	}
 	proposed := boardpb.Proposed_PROPOSED_NO
 	var last answer
-	var leaderless bool // the last node asked was unreachable or knew no leader
+	var leaderless bool         // the last node asked was unreachable or knew no leader
+	var elected <-chan struct{} // closed if a leader was elected since the last try began
 	for n := 0; ; n++ {
 		if n == 1 && !own { // the first try has less time than the call and needs no timer for it
 			var cancel context.CancelFunc
@@ -102,17 +104,21 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		if err := c.mayTry(ctx); err != nil {
 			return c.givenUp(last, proposed, err)
 		}
-		ep, healthy := c.routes.pick(req.want)
+		ep, healthy, next := c.routes.pickUntilElection(req.want)
 		if n > 0 && (!healthy || last.wait > 0) {
 			pause := max(last.wait, backoff(n-1, 50*time.Millisecond, time.Second))
 			if !own && leaderless {
 				pause = min(pause, c.cfg.NoLeader-time.Since(start)) // one more try, then the end
 			}
-			if err := c.rest(ctx, pause); err != nil {
+			if err := c.restUntil(ctx, pause, elected); err != nil {
 				return c.givenUp(last, proposed, err)
 			}
-			ep, _ = c.routes.pick(req.want)
+			ep, _, next = c.routes.pickUntilElection(req.want)
 		}
+		if n > 0 && req.want == atLeader && concurrent.Closed(elected) {
+			ep, _, next = c.routes.pickUntilElection(atSuccessor)
+		}
+		elected = next
 		d := tryTime(until, n)
 		if req.held {
 			d = heldTime(until)
@@ -178,10 +184,15 @@ func (c *Client) givenUp(last answer, proposed boardpb.Proposed, cause error) (a
 }
 
 // rest waits, unless the context or the client ends first.
-func (c *Client) rest(ctx context.Context, d time.Duration) error {
+func (c *Client) rest(ctx context.Context, d time.Duration) error { return c.restUntil(ctx, d, nil) }
+
+// restUntil is a rest that ends early when woken is closed.
+func (c *Client) restUntil(ctx context.Context, d time.Duration, woken <-chan struct{}) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
+	case <-woken:
+		return nil
 	case <-timer.C:
 		return nil
 	case <-ctx.Done():
@@ -232,7 +243,7 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 		}
 		return answer{}, notDone, err
 	}
-	resp, at, sent, err := s.call(ctx, d-time.Since(began), req.onSession(d), req.held)
+	resp, at, sent, err := s.call(ctx, d-time.Since(began), req.onSession(d), req.held, req.repeat)
 	if err == nil {
 		ans, v := e.judge(req, resp)
 		if ans.result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED && e.c.tokens().replaced(s.token, &Error{Result: ans.result}) {
@@ -253,7 +264,7 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 		return answer{}, refusedAll, refused
 	}
 	switch {
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, errors.Is(err, errSucceeded): // the router knows of the latter
 	case errors.Is(err, errTryOver) && sent && e.abandonSilent(s):
 		e.c.routes.failed(e, failedSoon, errSilent, nil) // the proxy itself is well
 	case errors.Is(err, errTryOver) && sent:

@@ -14,13 +14,15 @@ import (
 type router struct {
 	c *Client
 
-	mu     sync.Mutex
-	all    []*endpoint // members before the others; each as configured, then as learned
-	leader *endpoint
-	term   uint64
-	home   int // index of the endpoint used while no leader is known
-	list   membership
-	closed bool
+	mu      sync.Mutex
+	all     []*endpoint // members before the others; each as configured, then as learned
+	leader  *endpoint
+	term    uint64
+	home    int // index of the endpoint used while no leader is known
+	list    membership
+	closed  bool
+	asked   int           // index of the last witness
+	elected chan struct{} // closed, and replaced, when a leader follows the known one
 }
 
 // health is what the router remembers of an endpoint; guarded by router.mu.
@@ -29,10 +31,12 @@ type health struct {
 	until    time.Time // not asked before, unless all are in the same position
 	cause    error     // last failure, for the error text
 	nodeID   string    // who answered there, until it could not be reached
+	ledIn    uint64    // the term in which it led, until it answers as a follower or is left for its successor
+	asking   bool      // it is being asked who leads
 }
 
 func newRouter(c *Client) (*router, error) {
-	r := &router{c: c}
+	r := &router{c: c, elected: make(chan struct{})}
 	for _, addr := range c.cfg.Endpoints {
 		if r.find(addr, "") != nil {
 			continue
@@ -67,17 +71,30 @@ func (r *router) find(addr, nodeID string) *endpoint {
 type place int
 
 const (
-	atLeader place = iota // the leader once it is known
-	anywhere              // whatever is at hand: watches, and reads that any node may answer
+	atLeader    place = iota // the leader once it is known
+	anywhere                 // whatever is at hand: watches, and reads that any node may answer
+	atSuccessor              // the leader that was just elected, even if it could not help during the election
 )
 
 // pick chooses the endpoint for the next try. healthy is false when every endpoint has
 // failed lately: the caller should wait before it asks this one, which failed longest ago.
 func (r *router) pick(want place) (ep *endpoint, healthy bool) {
+	ep, healthy, _ = r.pickUntilElection(want)
+	return ep, healthy
+}
+
+// pickUntilElection is pick, with a channel that is closed when the next leader is heard of.
+func (r *router) pickUntilElection(want place) (ep *endpoint, healthy bool, elected <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	ep, healthy = r.choose(want)
+	return ep, healthy, r.elected
+}
+
+// choose is called with r.mu held.
+func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 	now := time.Now()
-	if l := r.leader; want == atLeader && l != nil && !l.outOfReach() && !now.Before(l.health.until) {
+	if l := r.leader; want != anywhere && l != nil && !l.outOfReach() && (want == atSuccessor || !now.Before(l.health.until)) {
 		return l, true
 	}
 	for i := range r.all {
@@ -102,6 +119,9 @@ func (r *router) answered(ep *endpoint, nodeID string, leader *wirepb.Leader) {
 		ep.health.nodeID = nodeID
 	}
 	r.learn(leader)
+	if ep.health.ledIn < leader.GetTerm() {
+		ep.health.ledIn = 0
+	}
 	r.mu.Unlock()
 	ep.reportAnswer()
 	r.heard(ep)
@@ -177,8 +197,12 @@ func (r *router) learn(leader *wirepb.Leader) {
 	}
 	if leader.Term > r.term {
 		r.list.soon()
+		if r.term > 0 {
+			close(r.elected)
+			r.elected = make(chan struct{})
+		}
 	}
-	ep.health.nodeID = leader.NodeId
+	ep.health.nodeID, ep.health.ledIn = leader.NodeId, leader.Term
 	r.leader, r.term = ep, leader.Term
 }
 

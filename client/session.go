@@ -50,17 +50,22 @@ type session struct {
 	heard   bool        // anything at all came back
 	packs   bool        // the node takes several calls in one message
 	err     error
+
+	lookout *time.Timer // runs lookOut
+	watched bool        // that timer is set
+	heardAt time.Time   // when something last came back
 }
 
 // exchange is one call on one session.
 type exchange struct {
-	req    *wirepb.SessionRequest
-	resp   *wirepb.SessionResponse // set before done is told, unless the session ended
-	done   chan struct{}           // holds one token: the call is over
-	timer  *time.Timer             // of the try; stopped between calls
-	sent   bool                    // send took it: it may have reached the node; guarded by session.mu
-	gone   bool                    // its caller left; guarded by session.mu
-	sentAt time.Time               // before it was written to the stream
+	req          *wirepb.SessionRequest
+	resp         *wirepb.SessionResponse // set before done is told, unless the session ended
+	done         chan struct{}           // holds one token: the call is over
+	timer        *time.Timer             // of the try; stopped between calls
+	sent         bool                    // send took it: it may have reached the node; guarded by session.mu
+	gone         bool                    // its caller left; guarded by session.mu
+	sentAt       time.Time               // before it was written to the stream
+	held, repeat bool                    // as in request
 }
 
 func newExchange() *exchange {
@@ -70,12 +75,15 @@ func newExchange() *exchange {
 }
 
 func newSession(ep *endpoint, stream wirepb.Board_SessionClient, cancel context.CancelFunc) *session {
-	return &session{
+	s := &session{
 		ep: ep, stream: stream, cancel: cancel,
 		queue: make(chan *exchange, maxPending),
 		slots: make(chan struct{}, maxPending),
 		done:  make(chan struct{}), pending: map[uint64]*exchange{},
 	}
+	s.lookout = time.AfterFunc(time.Hour, s.lookOut)
+	s.lookout.Stop()
+	return s
 }
 
 // errTryOver ends a try that had its time.
@@ -84,7 +92,7 @@ var errTryOver = errors.New("no answer in time")
 // call sends one request and waits for its answer until ctx ends, at most d. sent says whether
 // the node may have seen it; without an answer that is the difference between unknown and
 // not done.
-func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.SessionRequest, held bool) (
+func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.SessionRequest, held, repeat bool) (
 	resp *wirepb.SessionResponse, at time.Time, sent bool, err error) {
 	x := s.spare()
 	x.timer.Reset(d)
@@ -94,7 +102,7 @@ func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.Session
 		}
 		defer func() { <-s.slots }()
 	}
-	x.req = req
+	x.req, x.held, x.repeat = req, held, repeat
 	if err := s.begin(x); err != nil {
 		return nil, at, false, err
 	}
@@ -132,7 +140,7 @@ func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.Session
 	delete(s.pending, x.req.Id)
 	s.closeIfDone()
 	if err == nil {
-		err = s.err
+		err = cmp.Or(s.err, s.leaving)
 	} else if x.sent && !s.ended {
 		s.tryCancel(x.req.Id)
 	}
@@ -263,6 +271,7 @@ func (s *session) messages(several []*exchange) (out []*wirepb.SessionRequest) {
 			continue
 		}
 		x.sent, x.sentAt = true, now
+		s.watchQuiet()
 		if more := proto.Size(x.req) + packedExtra; s.packs && len(out) > 0 && size+more <= maxPackedBytes {
 			out[len(out)-1].More = append(out[len(out)-1].More, x.req)
 			size += more
@@ -296,7 +305,7 @@ func (s *session) receive() {
 func (s *session) handOut(resp *wirepb.SessionResponse) (bye *wirepb.Goodbye) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heard = true
+	s.heard, s.heardAt = true, time.Now()
 	s.packs = s.packs || resp.Packs
 	bye = s.handOne(resp)
 	leader, node := saidBy(resp)
@@ -372,6 +381,7 @@ func (s *session) end(err error) {
 	defer s.ep.exit()
 	s.mu.Lock()
 	s.ended = true
+	s.lookout.Stop()
 	s.err = s.reason(err)
 	for _, x := range s.pending {
 		x.done <- struct{}{}

@@ -38,6 +38,7 @@
 //	handover.go    P5        who is offered the leadership; rollcall.go finds who answers
 //	transfer.go    P5        a transfer of leadership that does not end
 //	succession.go  a leader whose process ended is followed at once, before any timeout
+//	silence.go     P40       a leader that a majority no longer hears is followed in the same way
 //	stall.go       P16       a call of a store that lasts too long
 //	space.go       P16       a volume with little space
 //	snapsend.go    P22       a snapshot that cannot be sent

@@ -39,8 +39,8 @@ type Peers interface {
 	Fence(ctx context.Context, nodeID string) (index uint64, err error)
 	// Digest asks a node for its digest of the state after an entry.
 	Digest(ctx context.Context, nodeID string, index uint64) (sum [16]byte, known bool, err error)
-	// Orphan asks a node, which may be the caller, whether the leader's process has ended: it has no
-	// connection from it and is refused one. The zero Orphan means no.
+	// Orphan asks a node, which may be the caller, whether it has lost the leader: it has no connection from
+	// it and is refused one, or AwaitSilence says so. The zero Orphan means no.
 	Orphan(ctx context.Context, nodeID, leader string) (Orphan, error)
 }
 

@@ -23,7 +23,9 @@ func (g *guardedTransport) receive() {
 				rpc.Respond(nil, err)
 				continue
 			}
+			g.hearing.note(rpc.Command, true)
 			if g.intercept != nil && g.intercept(&rpc) {
+				g.hearing.note(rpc.Command, false)
 				continue
 			}
 			if rpc.Command = commitOnlyWhatMatches(rpc.Command); g.rewrite != nil {
@@ -31,6 +33,7 @@ func (g *guardedTransport) receive() {
 			}
 			select {
 			case g.received <- rpc:
+				g.hearing.note(rpc.Command, false)
 			case <-g.closed:
 				rpc.Respond(nil, errMuted)
 				return

@@ -13,7 +13,7 @@ import (
 // disk and no link that loses packets does both. So when a majority of the voters find that of the
 // leader they follow, one of them stands for election at once, and not after a heartbeat timeout, a
 // refused pre-vote and a second timeout. Whoever could still commit keeps a majority and so its
-// term. Where a machine vanishes without a word, the timeouts decide as ever.
+// term. Where a machine vanishes without a word, silence.go finds it lost.
 //
 // It is the one with the longest log of those who lost the leader: all of them may vote for it, and
 // two never split the votes. What a leader sent is in the log before its connections are closed
@@ -25,7 +25,7 @@ const succeedWithin = 4
 // voteAgainWithin is how soon a dead connection shows.
 const voteAgainWithin = 100 * time.Millisecond
 
-// Orphan is a node whose leader's process has ended.
+// Orphan is a node whose leader's process has ended, or whose leader is silent.
 type Orphan struct {
 	ID        string
 	Term, Log uint64 // of the last entry
@@ -69,36 +69,45 @@ func (n *Node) Disconnected(id string) {
 	}
 }
 
-// succeedLoop stands for election when the leader's process has ended and it is this node's turn.
+// succeedLoop stands for election when the leader is lost and it is this node's turn.
 // That raises the term, and a node follows nobody then: it stands once for each leader lost.
 func (n *Node) succeedLoop() {
+	const closed = "the leader closed its connections"
+	within := n.cfg.Timing.Heartbeat / succeedWithin
+	look := time.NewTimer(0)
+	defer look.Stop()
 	for {
 		select {
 		case <-n.stop:
 			return
+		case <-look.C:
+			look.Reset(n.succeedSilent())
 		case leader := <-n.lost:
-			stands, unsure := n.succeeds(leader)
+			stands, unsure := n.succeeds(leader, closed, within)
 			for range succeedWithin - 1 { // as long as the heartbeat timeout that is to be saved
 				if !unsure {
 					break
 				}
-				stands, unsure = n.succeeds(leader)
+				stands, unsure = n.succeeds(leader, closed, within)
 			}
-			if !stands {
-				continue
-			}
-			n.log.Info("the leader's process has ended: standing for election", "leader", leader)
-			if err := n.transport.stand(); err != nil {
-				n.log.Warn("this node could not stand for election at once", "error", err)
+			if stands {
+				n.stand(leader, "the leader's process has ended")
 			}
 		}
 	}
 }
 
+func (n *Node) stand(leader, why string) {
+	n.log.Info(why+": standing for election", "leader", leader)
+	if err := n.transport.stand(); err != nil {
+		n.log.Warn("this node could not stand for election at once", "error", err)
+	}
+}
+
 // succeeds asks the voters, this node too, whether they lost a leader, and tells whether it is this
 // node that stands for election; or that this depends on voters who did not answer in time.
-func (n *Node) succeeds(leader string) (stands, unsure bool) {
-	ctx, cancel := context.WithTimeout(n.ctx, n.cfg.Timing.Heartbeat/succeedWithin)
+func (n *Node) succeeds(leader, why string, within time.Duration) (stands, unsure bool) {
+	ctx, cancel := context.WithTimeout(n.ctx, within)
 	defer cancel()
 	type answer struct {
 		Orphan
@@ -128,9 +137,12 @@ func (n *Node) succeeds(leader string) (stands, unsure bool) {
 			if lost++; o.before(first) {
 				first = o.Orphan
 			}
+			if lost == voters/2+1 { // the rest may be lost with the leader, and could only change whose turn it is
+				defer time.AfterFunc(n.cfg.Timing.Heartbeat/succeedWithin, cancel).Stop()
+			}
 		}
 	}
-	n.log.Info("the leader closed its connections", "leader", leader, "voters", voters, "lost_it_too", lost, "did_not_answer", silent, "turn_of", first.ID)
+	n.log.Info(why, "leader", leader, "voters", voters, "lost_it_too", lost, "did_not_answer", silent, "turn_of", first.ID)
 	if id, _ := n.Leader(); id != leader || n.ctx.Err() != nil {
 		return false, false
 	}

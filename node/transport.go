@@ -58,6 +58,7 @@ type guardedTransport struct {
 	received chan raft.RPC // what peers ask, looked at
 	muted    atomic.Bool
 	sent     atomic.Uint64 // snapshots, or what became of them
+	hearing  hearing
 	order    *sendOrder
 	running  *inflight     // goroutines that send
 	behind   chan struct{} // one token: a peer can be told now of a commit that was announced before
@@ -97,7 +98,8 @@ type contact struct {
 func guardTransport(tr Transport, mono func() time.Duration) *guardedTransport {
 	return &guardedTransport{Transport: tr, mono: mono, log: hclog.NewNullLogger(), closed: make(chan struct{}), received: make(chan raft.RPC),
 		behind: make(chan struct{}, 1), order: newSendOrder(), running: &inflight{}, probes: map[raft.ServerID]*probing{},
-		peers: map[raft.ServerID]contact{}, waiting: map[raft.ServerID]chan struct{}{}, raftLog: raftlog.New(hclog.NewNullLogger(), nil)}
+		hearing: hearing{origin: time.Now()},
+		peers:   map[raft.ServerID]contact{}, waiting: map[raft.ServerID]chan struct{}{}, raftLog: raftlog.New(hclog.NewNullLogger(), nil)}
 }
 
 // SetHeartbeatHandler ignores the handler: heartbeats then go through raft's main goroutine

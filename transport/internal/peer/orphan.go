@@ -73,19 +73,28 @@ func (e *Enlistment) greeted(id string) {
 	}
 }
 
-// orphan is this node as one whose leader's process has ended, or the zero Orphan.
+// orphan is this node as one whose leader has ended or is silent, or the zero Orphan.
 func (e *Enlistment) orphan(ctx context.Context, leader string) (node.Orphan, error) {
 	n := e.member.Node.Load()
 	if n == nil {
 		return node.Orphan{}, nil
 	}
-	if gone, err := e.layer.gone(ctx, leader); !gone {
-		return node.Orphan{}, err
+	either, found := context.WithCancel(ctx)
+	defer found()
+	silent := make(chan bool, 1)
+	go func() { // ends with either
+		is := n.AwaitSilence(either)
+		if silent <- is; is {
+			found()
+		}
+	}()
+	if gone, _ := e.layer.gone(either, leader); gone || <-silent {
+		return n.Orphan(leader), nil
 	}
-	return n.Orphan(leader), nil
+	return node.Orphan{}, ctx.Err()
 }
 
-// Orphan tells another node whether the process of the leader has ended, as seen from here.
+// Orphan tells another node whether the leader is lost, as seen from here.
 func (f *Handler) Orphan(ctx context.Context, request *wirepb.OrphanRequest) (*wirepb.OrphanResponse, error) {
 	if _, err := f.CheckCaller(ctx); err != nil {
 		return nil, err
@@ -97,7 +106,7 @@ func (f *Handler) Orphan(ctx context.Context, request *wirepb.OrphanRequest) (*w
 	return &wirepb.OrphanResponse{Orphan: o.ID != "", LastTerm: o.Term, LastIndex: o.Log}, nil
 }
 
-// Orphan asks a node, or this one, whether the leader's process has ended.
+// Orphan asks a node, or this one, whether it has lost the leader.
 func (a askPeers) Orphan(ctx context.Context, nodeID, leader string) (node.Orphan, error) {
 	if nodeID == a.links.self {
 		return a.own(ctx, leader)

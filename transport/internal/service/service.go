@@ -14,7 +14,6 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
@@ -207,15 +206,33 @@ func ProposeWithin() time.Duration {
 // ProposeAgain goes on after a try that came to r. The context has a deadline.
 func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *boardpb.Result, leader *wirepb.Leader) (
 	*boardpb.Result, *wirepb.Leader) {
-	for refusal.WasNotDone(r) {
+	if !refusal.WasNotDone(r) {
+		return r, leader
+	}
+	for changed := s.leaderChanged(); refusal.WasNotDone(r); {
 		// A try that the end of the call cuts short would turn this definite answer into "unknown".
 		rest := pauseAfter(r)
-		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || concurrent.Sleep(ctx, rest) != nil {
+		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || ctx.Err() != nil {
 			break
 		}
+		select {
+		case <-time.After(rest):
+		case <-changed:
+		case <-ctx.Done():
+			return r, leader
+		}
+		changed = s.leaderChanged()
 		r, leader = s.proposeOnce(ctx, c)
 	}
 	return r, leader
+}
+
+// leaderChanged is closed when the leadership moves or opens. It is nil while this node is no member.
+func (s *Service) leaderChanged() <-chan struct{} {
+	if n := s.member.Node.Load(); n != nil {
+		return n.LeaderChanged()
+	}
+	return nil
 }
 
 // pauseAfter is how long a command that was not done rests before it is tried again: as

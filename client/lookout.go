@@ -1,0 +1,135 @@
+package client
+
+import (
+	"errors"
+	"time"
+)
+
+// A leader that hangs or has lost its power closes no connection, and the cluster replaces it long before a try is over.
+// So while the leader owes an answer and says nothing, the client asks the other nodes who leads. It leaves only
+// once they name a successor: a leader that is merely slow gets no call twice.
+const (
+	quietAfter = 250 * time.Millisecond
+	askEvery   = 30 * time.Millisecond // at first; later each pause is the askSlower-th part of the silence
+	askSlower  = 12
+)
+
+var errSucceeded = errors.New("did not answer, and another node leads now")
+
+// watchQuiet has lookOut run once the node may have been quiet for too long. Called with s.mu held.
+func (s *session) watchQuiet() {
+	if !s.watched {
+		s.watched = true
+		s.lookout.Reset(quietAfter)
+	}
+}
+
+// quietFor is for how long the node has owed an answer and said nothing. It owes none to a call that it may hold.
+// Called with s.mu held.
+func (s *session) quietFor() (quiet time.Duration, owes bool) {
+	now := time.Now()
+	for _, x := range s.pending {
+		if x.sent && !x.held {
+			quiet, owes = max(quiet, now.Sub(x.sentAt)), true
+		}
+	}
+	return min(quiet, now.Sub(s.heardAt)), owes
+}
+
+// lookOut runs on the session's timer for as long as the node owes an answer.
+func (s *session) lookOut() {
+	s.mu.Lock()
+	quiet, owes := s.quietFor()
+	s.watched = owes
+	if owes && quiet < quietAfter {
+		s.lookout.Reset(quietAfter - quiet)
+	} else if owes {
+		s.lookout.Reset(max(askEvery, quiet/askSlower))
+	}
+	s.mu.Unlock()
+	if quiet < quietAfter {
+		return
+	}
+	r := s.ep.c.routes
+	if s.leaveIfSucceeded() {
+		return
+	}
+	if other := r.witness(s.ep); other != nil {
+		r.c.start(func() {
+			r.askWhoLeads(other)
+			s.leaveIfSucceeded()
+		})
+	}
+}
+
+// leaveIfSucceeded gives up a quiet session whose node has a successor, and tells whether it did. A call that was sent
+// and cannot be repeated goes on waiting, because only this node can say what became of it.
+func (s *session) leaveIfSucceeded() bool {
+	s.mu.Lock()
+	quiet, _ := s.quietFor()
+	s.mu.Unlock()
+	if quiet < quietAfter || !s.ep.c.routes.succeeded(s.ep) {
+		return false
+	}
+	s.ep.drop(s)
+	s.ep.reported.Store(reportedDown) // the end of the session tells Config.OnState
+	kind := failedSilent
+	if s.ep.proxied.Load() { // the proxy itself is well
+		kind = failedSoon
+	}
+	s.ep.c.routes.failed(s.ep, kind, errSucceeded, nil)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leaving = errSucceeded
+	for id, x := range s.pending {
+		if x.repeat || !x.sent {
+			delete(s.pending, id)
+			x.gone = true
+			x.done <- struct{}{}
+		}
+	}
+	s.closeIfDone()
+	return true
+}
+
+// succeeded tells whether another node has followed ep as the leader. It says so once for each leadership, so that
+// a client which reaches no other node can still use ep as a slow follower.
+func (r *router) succeeded(ep *endpoint) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if ep.health.ledIn == 0 || ep.health.ledIn >= r.term {
+		return false
+	}
+	ep.health.ledIn = 0
+	return true
+}
+
+// witness chooses whom to ask about a quiet leader: the others take turns, and each has one question at a time.
+// It returns nil if quiet is not the leader, or nobody can be asked.
+func (r *router) witness(quiet *endpoint) *endpoint {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if quiet.health.ledIn == 0 {
+		return nil
+	}
+	for range r.all {
+		r.asked = (r.asked + 1) % len(r.all)
+		if ep := r.all[r.asked]; ep != quiet && !ep.health.asking && !ep.outOfReach() {
+			ep.health.asking = true
+			return ep
+		}
+	}
+	return nil
+}
+
+// askWhoLeads learns the leader from a witness. No answer is no failure of that node, as in refresh.
+func (r *router) askWhoLeads(witness *endpoint) {
+	resp, err := witness.members()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	witness.health.asking = false
+	// A witness may still name a leader that has stepped down.
+	if err == nil && resp.Leader.GetTerm() > r.term && (r.list.cluster == "" || resp.ClusterId == r.list.cluster) {
+		r.learn(resp.Leader)
+	}
+}

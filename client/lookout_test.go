@@ -1,0 +1,122 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/node/nodetest"
+	"raftboard/transport/clustertest"
+	wirepb "raftboard/transport/pb"
+)
+
+func TestAWriteOutlastsASilentLeaderByLittle(t *testing.T) {
+	const ms, rounds = time.Millisecond, 7
+	for name, test := range map[string]struct {
+		options         clustertest.Options
+		isolated        bool // the client still reaches the leader
+		withFollower    bool // a follower falls silent too
+		forwarded       bool // the caller talks to one follower, as over HTTP
+		median, longest time.Duration
+	}{
+		"it stops":                 {median: 450 * ms, longest: 700 * ms},
+		"it is cut off":            {isolated: true, median: 450 * ms, longest: 700 * ms},
+		"a follower forwards":      {forwarded: true, median: 450 * ms, longest: 700 * ms},
+		"two of five stop":         {options: clustertest.Options{Nodes: 5}, withFollower: true, median: 650 * ms, longest: 3000 * ms},
+		"a round trip takes 50 ms": {options: clustertest.Options{Hop: 25 * ms}, median: 1000 * ms, longest: 3000 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := clustertest.Start(t, test.options)
+				ctx, dice := background(t), rand.New(rand.NewPCG(1, 2))
+				loop := openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
+				var gaps []time.Duration
+				for round := range rounds {
+					time.Sleep(time.Second + time.Duration(dice.Int64N(int64(100*ms))))
+					cluster.WaitReady()
+					leader, follower := cluster.Leader(), cluster.Follower()
+					write := func(key string) {
+						res, err := loop.Post(ctx, key, []byte("{}"))
+						ok(t, key, res, err)
+					}
+					if test.forwarded {
+						write = writesAt(ctx, t, wirepb.NewBoardClient(cluster.Conn("w2", follower)))
+					}
+					write(fmt.Sprint("claims/before", round))
+					_, term := cluster.Running(leader).Node().Leader()
+					silent := []int{leader}
+					if test.withFollower {
+						silent = append(silent, follower)
+					}
+					for _, i := range silent {
+						if test.isolated {
+							cluster.Isolate(i)
+						} else {
+							cluster.Net.Hold(cluster.Members[i].Host)
+						}
+					}
+					began := time.Now()
+					write(fmt.Sprint("claims/after", round))
+					gaps = append(gaps, time.Since(began))
+					if _, next := cluster.Running(cluster.Leader(silent...)).Node().Leader(); next != term+1 && test.longest < time.Second {
+						t.Errorf("round %d: the term went from %d to %d", round, term, next)
+					}
+					for _, i := range silent {
+						if test.isolated {
+							cluster.Rejoin(i)
+						} else {
+							cluster.Net.Release(cluster.Members[i].Host, 0, 0)
+						}
+					}
+				}
+				slices.Sort(gaps)
+				t.Log(gaps)
+				if gaps[rounds/2] > test.median || gaps[rounds-1] > test.longest {
+					t.Errorf("the median must be within %v, and the longest within %v", test.median, test.longest)
+				}
+			})
+		})
+	}
+}
+
+// writesAt writes through one node, and repeats a write whose outcome is unknown, as the gateway does.
+func writesAt(ctx context.Context, t *testing.T, node wirepb.BoardClient) func(key string) {
+	return func(key string) {
+		cmd := &boardpb.Command{Board: "default", IdempotencyKey: key,
+			Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/k", Value: []byte("1")}}}
+		resp, err := node.Apply(clustertest.As(ctx, "w2"), &wirepb.ApplyRequest{Command: cmd})
+		if status.Code(err) == codes.Unavailable {
+			resp, err = node.Apply(clustertest.As(ctx, "w2"), &wirepb.ApplyRequest{Command: cmd})
+		}
+		ok(t, key, resp.GetResult(), err)
+	}
+}
+
+func TestTheClientStaysWithALeaderThatIsOnlySlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{})
+		c, err := client.Dial(client.Config{Endpoints: cluster.Addrs(), As: "w1", Dialer: cluster.Dialer("w1"), OnState: func(s client.State) {
+			if s.Kind == client.StateReconnecting {
+				t.Errorf("it left %s: %v", s.Endpoint, s.Err)
+			}
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { c.Close() })
+		loop, disk := openLoop(t, c, client.LoopOptions{}), cluster.Members[cluster.Leader()].Disk
+		disk.Break(nodetest.Fault{Slow: 700 * time.Millisecond})
+		res, err := loop.Post(background(t), "claims/a", []byte("{}"))
+		ok(t, "post", res, err)
+		disk.Break(nodetest.Fault{})
+	})
+}
