@@ -49,10 +49,10 @@ func claim(q *request, in *struct {
 	Limit    int64    `json:"time_limit_ms" doc:"The attempt fails this long after the grant, even if you renew the lease."`
 	BodyLoop string   `json:"loop" doc:"The same as the parameter. A claim without a loop or agent name gets a loop of its own."`
 }) (jsonform.Object, error) {
-	if in.Loop != "" && in.BodyLoop != "" {
-		return nil, badRequest("loop", "name it once", "both the URL and the body name a loop")
+	who, err := q.claimant(in.inLoop, in.BodyLoop)
+	if err != nil {
+		return nil, err
 	}
-	who := q.who(inLoop{Loop: cmp.Or(in.Loop, in.BodyLoop)})
 	grants, res, err := q.loops.Claim(q.ctx, who,
 		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover, MaxAttempts: in.Attempts,
 			TimeLimitMs: in.Limit})
@@ -69,6 +69,14 @@ func claim(q *request, in *struct {
 	}
 	o := slices.DeleteFunc(jsonform.Result(res), func(f jsonform.Field) bool { return f.Name == "results" })
 	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, grantJSON))...), nil
+}
+
+// claimant is who for a claim, which may name its loop in the body too.
+func (q *request) claimant(in inLoop, bodyLoop string) (lease.Caller, error) {
+	if in.Loop != "" && bodyLoop != "" {
+		return lease.Caller{}, badRequest("loop", "name it once", "both the URL and the body name a loop")
+	}
+	return q.who(inLoop{Loop: cmp.Or(in.Loop, bodyLoop)}), nil
 }
 
 func grantJSON(g lease.Grant) jsonform.Object {
@@ -154,7 +162,12 @@ func (in onClaim) write(q *request, send func(lease.Caller, lease.Handle) (*boar
 	if err != nil {
 		return nil, err
 	}
-	return written(send(lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Key: q.idempotencyKey}, *h))
+	return written(send(q.holder(), *h))
+}
+
+// holder is who for a request that names leases, whose handles name the loops.
+func (q *request) holder() lease.Caller {
+	return lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Key: q.idempotencyKey}
 }
 
 func renewClaim(q *request, in *struct {
@@ -166,15 +179,39 @@ func renewClaim(q *request, in *struct {
 	})
 }
 
+// completion, failure and release are the ways to end a lease, alone or in a batch.
+type (
+	completion struct {
+		Result     jsonform.Raw `json:"result" doc:"Any JSON value."`
+		ResultsKey string       `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
+		Cites      []string     `json:"cites" doc:"References to what the result rests on."`
+	}
+	failure struct {
+		Reason     string `json:"reason" doc:"The next claimant is told this."`
+		RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
+		Park       bool   `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+	}
+	release struct {
+		Refund     bool  `json:"refund" doc:"Do not count this claim as an attempt."`
+		RetryAfter int64 `json:"retry_after_ms" doc:"How long nobody can claim the item. With it, this claim never counts as an attempt."`
+	}
+)
+
+func (in completion) op() *boardpb.Complete {
+	return &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites}
+}
+
+func (in failure) op() *boardpb.Fail {
+	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: in.RetryAfter, Park: in.Park}
+}
+
 func completeClaim(q *request, in *struct {
 	onClaim
-	Result     jsonform.Raw `json:"result" doc:"Any JSON value."`
-	ResultsKey string       `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
-	Cites      []string     `json:"cites" doc:"References to what the result rests on."`
-	Next       string       `json:"next" doc:"A pattern whose next item is claimed in the same commit. You hold one if the answer's claim has a lease."`
-	TTL        *int64       `json:"ttl_ms" doc:"The ttl_ms of that claim."`
-	Attempts   uint32       `json:"max_attempts" doc:"The max_attempts of that claim."`
-	Limit      int64        `json:"time_limit_ms" doc:"The time_limit_ms of that claim."`
+	completion
+	Next     string `json:"next" doc:"A pattern whose next item is claimed in the same commit. You hold one if the answer's claim has a lease."`
+	TTL      *int64 `json:"ttl_ms" doc:"The ttl_ms of that claim."`
+	Attempts uint32 `json:"max_attempts" doc:"The max_attempts of that claim."`
+	Limit    int64  `json:"time_limit_ms" doc:"The time_limit_ms of that claim."`
 }) (jsonform.Object, error) {
 	if in.TTL != nil && in.Next == "" {
 		return nil, badRequest("ttl_ms", "name a pattern in next", "ttl_ms is for the claim of the next item")
@@ -187,7 +224,7 @@ func completeClaim(q *request, in *struct {
 	}
 	var done lease.Completed
 	o, err := in.write(q, func(who lease.Caller, h lease.Handle) (_ *boardpb.Result, err error) {
-		op := &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites}
+		op := in.op()
 		if in.Next == "" {
 			return q.loops.Complete(q.ctx, who, h, op)
 		}
@@ -210,19 +247,16 @@ func completeClaim(q *request, in *struct {
 
 func failClaim(q *request, in *struct {
 	onClaim
-	Reason     string `json:"reason" doc:"The next claimant is told this."`
-	RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
-	Park       bool   `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+	failure
 }) (jsonform.Object, error) {
 	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
-		return q.loops.Fail(q.ctx, who, h, &boardpb.Fail{Reason: in.Reason, RetryAfterMs: in.RetryAfter, Park: in.Park})
+		return q.loops.Fail(q.ctx, who, h, in.op())
 	})
 }
 
 func releaseClaim(q *request, in *struct {
 	onClaim
-	Refund     bool  `json:"refund" doc:"Do not count this claim as an attempt."`
-	RetryAfter int64 `json:"retry_after_ms" doc:"How long nobody can claim the item. With it, this claim never counts as an attempt."`
+	release
 }) (jsonform.Object, error) {
 	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		if in.RetryAfter != 0 {

@@ -159,14 +159,19 @@ func (q *request) sendProblem(err error) {
 	if res.GetReplayed() {
 		q.w.Header().Set(headerReplayed, "true")
 	}
-	status, call := problem.Status(res), nextstep.Call{}
+	status := problem.Status(res)
 	if e, ok := errors.AsType[statusError](err); ok {
 		status = e.status
 	}
+	problem.WriteFor(q.w, q.call(), status, res)
+}
+
+// call describes the request to the rules that choose a next step.
+func (q *request) call() (call nextstep.Call) {
 	if q.caller != nil {
 		call.Caller = cmp.Or(q.caller.Actor.GetActingFor(), q.caller.Actor.GetPrincipal())
 	}
-	problem.WriteFor(q.w, call, status, res)
+	return call
 }
 
 func resultOf(err error) *boardpb.Result {

@@ -10,7 +10,7 @@ import (
 func (a *api) groups() []group {
 	return []group{
 		a.indexRoutes(),
-		claimRoutes(),
+		claimRoutes(), batchRoutes(),
 		queueRoutes(),
 		loopRoutes(),
 		lockRoutes(), inboxRoutes(),

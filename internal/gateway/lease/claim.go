@@ -68,21 +68,23 @@ func (ls *Loops) Claim(ctx context.Context, who Caller, req Request) (grants []G
 // acquire runs a claim in the caller's loop, or in a private one. With lock it asks for those paths instead of keys.
 func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boardpb.LockPaths) (grants []Grant, res *boardpb.Result, err error) {
 	until := time.Now().Add(time.Duration(req.WaitMs) * time.Millisecond)
-	private := who.Loop == "" && who.Agent == ""
-	under := func(loop string, opened bool) (empty bool, err error) {
+	err = ls.withClaimant(ctx, who, func(loop string, private, opened bool) (empty bool, err error) {
 		c := &claim{Request: req, lock: lock, loops: ls, who: who, board: who.board(), loop: loop, private: private, until: until, admitted: opened}
 		grants, res, err = c.run(ctx)
 		return err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK && !c.unsettled, err
-	}
-	if private {
-		err = ls.withPrivate(ctx, who, under)
-	} else {
-		err = ls.With(ctx, who, func(loop *client.Loop) error {
-			_, err := under(loop.ID(), false)
-			return err
-		})
-	}
+	})
 	return grants, res, err
+}
+
+// withClaimant is With for a caller that has a loop, and withPrivate for any other.
+func (ls *Loops) withClaimant(ctx context.Context, who Caller, use func(loop string, private, opened bool) (empty bool, err error)) error {
+	if who.Loop == "" && who.Agent == "" {
+		return ls.withPrivate(ctx, who, func(loop string, opened bool) (bool, error) { return use(loop, true, opened) })
+	}
+	return ls.With(ctx, who, func(loop *client.Loop) error {
+		_, err := use(loop.ID(), false, false)
+		return err
+	})
 }
 
 // claim is one Request under one loop.
@@ -129,19 +131,31 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 		}
 		return grants, res, nil
 	}
-	cleanUp, done := context.WithTimeout(context.WithoutCancel(ctx), cleanUpFor)
-	go func(granted *boardpb.Result) {
-		defer done()
+	granted := res
+	cleanUpAfter(ctx, func(ctx context.Context) {
 		defer releaseKey()
-		c.abandon(cleanUp, granted)
-	}(res)
-	pause(cleanUp, cleanUpWait)
-	if transient(err) || refusalOf(err) == nil { // the last step's "nothing was done" is not true of the claim
-		err = &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN,
-			Message: "the " + c.verb() + " was interrupted, because this node is stopping, is overloaded or cannot reach a leader",
-			Hint:    "send it again to any node, with the same idempotency key if it had one"}}
+		c.abandon(ctx, granted)
+	})
+	if !final(err) { // the last step's "nothing was done" is not true of the claim
+		err = interruption(c.verb())
 	}
 	return nil, nil, err
+}
+
+// cleanUpAfter runs work that must outlive the request, and waits a moment for it.
+func cleanUpAfter(request context.Context, work func(context.Context)) {
+	ctx, done := context.WithTimeout(context.WithoutCancel(request), cleanUpFor)
+	go func() {
+		defer done()
+		work(ctx)
+	}()
+	pause(ctx, cleanUpWait)
+}
+
+func interruption(what string) error {
+	return &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN,
+		Message: "the " + what + " was interrupted, because this node is stopping, is overloaded or cannot reach a leader",
+		Hint:    "send it again to any node, with the same idempotency key if it had one"}}
 }
 
 func (c *claim) verb() string {
@@ -157,7 +171,7 @@ func transient(err error) bool {
 
 // decide sends commands until one has an outcome for the caller.
 func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
-	for {
+	for contested := false; ; {
 		res, err := c.await(ctx)
 		switch {
 		case c.confirmMs > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)):
@@ -168,6 +182,8 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 			c.key = stepkey.Next(c.key)
 		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
 			c.key, c.after = stepkey.Next(c.key), res.Next
+		case !contested && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
+			c.key, contested = stepkey.Next(c.key), true
 		default:
 			return res, nil
 		}
@@ -275,9 +291,11 @@ func (c *claim) abandon(ctx context.Context, granted *boardpb.Result) {
 	if granted.GetReplayed() && len(c.Keys) > 0 && !c.private {
 		return // this replay does not say which of the keys the loop held before
 	}
+	var fresh []Handle
 	for _, one := range perKey(granted) {
 		if !one.Renewed {
-			c.giveBack(ctx, c.handle(c.loop, one))
+			fresh = append(fresh, c.handle(c.loop, one))
 		}
 	}
+	c.loops.giveBackAll(ctx, c.who, fresh)
 }

@@ -11,6 +11,9 @@
 // A grant that was waited for is provisional until the gateway confirms it. If the caller or its
 // node has gone, the grant lapses within seconds and costs the item no attempt.
 //
+// The items of a batch share one loop, and each has a Handle of its own. Only the first item of a batch
+// is ever waited for, so the others are never provisional.
+//
 // Locks on paths are taken in the same way, and a LockHandle names all paths of a grant. They are never
 // provisional, so one whose caller has gone with its node lasts for its duration.
 package lease

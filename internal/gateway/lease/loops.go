@@ -57,6 +57,7 @@ func (c Caller) boardOf(h Handle) *client.Board {
 type Loops struct {
 	mu    sync.Mutex
 	cache map[cacheKey]*cached
+	kept  map[Handle]bool // see decideOnce
 }
 
 type cacheKey struct {

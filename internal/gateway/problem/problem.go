@@ -52,6 +52,16 @@ func Part(r *boardpb.Result) jsonform.Object {
 	return jsonform.Result(r)
 }
 
+// Item describes what became of one item of a batch. If that is not ok, it has the status and the next step that the
+// item would have got alone.
+func Item(call nextstep.Call, r *boardpb.Result) jsonform.Object {
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK {
+		return jsonform.Result(r)
+	}
+	r, step := reworded(call, r)
+	return append(jsonform.Result(r), jsonform.Obj("status", Status(r), "next_step", step)...)
+}
+
 func titled(status int, members jsonform.Object) jsonform.Object {
 	return append(jsonform.Obj("title", http.StatusText(status), "status", status), members...)
 }

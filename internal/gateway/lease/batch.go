@@ -1,0 +1,275 @@
+package lease
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/stepkey"
+)
+
+// MaxBatch is the most items that one call claims, finishes or renews.
+const MaxBatch = boardpb.MaxWorkSteps
+
+// Batch is the answer to a call about several items.
+type Batch struct {
+	Results []*boardpb.Result // one for each lease that the call named
+	Grants  []Grant           // the items that the caller holds now, all in one loop
+	Missing *boardpb.Result   // why there are fewer grants than were asked for: the outcome timeout, or a refusal
+}
+
+// An Ending completes, fails or releases a lease. Exactly one operation is set, without its key and generation.
+type Ending struct {
+	Handle   Handle
+	Complete *boardpb.Complete
+	Fail     *boardpb.Fail
+	Release  *boardpb.Release
+}
+
+func (e Ending) step() *boardpb.WorkStep {
+	h, step := e.Handle, &boardpb.WorkStep{Loop: e.Handle.Loop}
+	switch {
+	case e.Complete != nil:
+		e.Complete.Key, e.Complete.Generation = h.Key, h.Generation
+		step.Op = &boardpb.WorkStep_Complete{Complete: e.Complete}
+	case e.Fail != nil:
+		e.Fail.Key, e.Fail.Generation = h.Key, h.Generation
+		step.Op = &boardpb.WorkStep_Fail{Fail: e.Fail}
+	default:
+		e.Release.Key, e.Release.Generation = h.Key, h.Generation
+		step.Op = &boardpb.WorkStep_Release{Release: e.Release}
+	}
+	return step
+}
+
+// steps asks for count items of r.Next for a loop, or for the command's loop if that is "".
+func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
+	op := &boardpb.ClaimNext{Pattern: r.Next, DurationMs: r.TTLMs, MaxAttempts: r.MaxAttempts, TimeLimitMs: r.TimeLimitMs}
+	return slices.Repeat([]*boardpb.WorkStep{{Loop: loop, Op: &boardpb.WorkStep_ClaimNext{ClaimNext: op}}}, count)
+}
+
+func checkCount(field string, count int) error {
+	if count < 1 || count > MaxBatch {
+		return badRequest(field, fmt.Sprintf("a batch has 1 to %d items, not %d", MaxBatch, count), "send several requests for more items")
+	}
+	return nil
+}
+
+// ClaimBatch claims up to count items of req.Next in one commit. If none is ready, it waits in line for one as Claim
+// does, and then adds what else is ready.
+func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count int) (got Batch, err error) {
+	if err := cmp.Or(checkCount("count", count), req.check()); err != nil {
+		return Batch{}, err
+	}
+	who.Bound = who.board() // it learns the incarnation
+	err = ls.withClaimant(ctx, who, func(loop string, _, opened bool) (empty bool, err error) {
+		ctx := ctx
+		if opened {
+			ctx = inprocess.Patient(ctx)
+		}
+		got, err = ls.runBatch(ctx, who, loop, nil, req.steps("", count))
+		if err == nil && len(got.Grants) == 0 && got.Missing.Code != boardpb.Code_CODE_UNSPECIFIED {
+			err = &client.Error{Result: got.Missing}
+		}
+		return err == nil && len(got.Grants) == 0, err
+	})
+	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 {
+		return got, err
+	}
+	return ls.awaitBatch(ctx, who, req, count)
+}
+
+func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count int) (Batch, error) {
+	waiter, rest := who, who
+	waiter.Key, rest.Key = stepkey.Branch(who.Key, "wait"), stepkey.Branch(who.Key, "rest")
+	first, res, err := ls.acquire(ctx, waiter, req, nil)
+	switch {
+	case err != nil:
+		return Batch{}, err
+	case len(first) == 0:
+		return Batch{Missing: res}, nil
+	case count == 1:
+		return Batch{Grants: first}, nil
+	}
+	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.steps("", count-1))
+	if err != nil {
+		if who.Key == "" {
+			cleanUpAfter(ctx, func(ctx context.Context) { ls.giveBackAll(ctx, who, []Handle{first[0].Handle}) })
+		}
+		return Batch{}, err
+	}
+	got.Grants = append(first, got.Grants...)
+	return got, nil
+}
+
+// FinishBatch ends leases in one commit, each with its own answer. If next.Next is set, that commit then claims up to
+// count items for the loop of the first lease, without waiting.
+func (ls *Loops) FinishBatch(ctx context.Context, who Caller, endings []Ending, next Request, count int) (Batch, error) {
+	if err := checkCount("items", len(endings)); err != nil {
+		return Batch{}, err
+	}
+	who.Bound = who.boardOf(endings[0].Handle)
+	var claims []*boardpb.WorkStep
+	if next.Next != "" {
+		if err := checkCount("count", count); err != nil {
+			return Batch{}, err
+		}
+		claims = next.steps(endings[0].Handle.Loop, count)
+	}
+	// Each step names its loop and the command none, so a retry is answered even after those loops have ended.
+	got, err := ls.runBatch(ctx, who, "", endings, claims)
+	if err != nil || len(got.Grants) > 0 {
+		return got, err
+	}
+	return got, refusedAsAWhole(got.Results)
+}
+
+// HeartbeatBatch is Heartbeat for several leases, each with its own answer.
+func (ls *Loops) HeartbeatBatch(ctx context.Context, who Caller, leases []Handle, extendMs *int64) ([]*boardpb.Result, error) {
+	if err := checkCount("leases", len(leases)); err != nil {
+		return nil, err
+	}
+	results := make([]*boardpb.Result, len(leases))
+	err := sideBySide(len(leases), func(i int) (err error) {
+		if results[i], err = ls.Heartbeat(inprocess.Patient(ctx), who, leases[i], extendMs); final(err) {
+			results[i], err = refusalOf(err), nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return results, refusedAsAWhole(results)
+}
+
+// refusedAsAWhole returns the refusal that every item has got, if it is not about any of them, such as a missing role.
+func refusedAsAWhole(results []*boardpb.Result) error {
+	for _, res := range results {
+		if res.Code == boardpb.Code_CODE_UNSPECIFIED || res.Code != results[0].Code || res.Key != "" {
+			return nil
+		}
+	}
+	return &client.Error{Result: results[0]}
+}
+
+// runBatch sends endings and then claims. If it fails, it gives back what was granted, unless the caller has a key with
+// which to ask again.
+func (ls *Loops) runBatch(ctx context.Context, who Caller, loop string, endings []Ending, claims []*boardpb.WorkStep) (Batch, error) {
+	steps := make([]*boardpb.WorkStep, 0, len(endings)+len(claims))
+	for _, e := range endings {
+		steps = append(steps, e.step())
+	}
+	steps = append(steps, claims...)
+	key, releaseKey := who.Key, func() {}
+	if key == "" {
+		key, releaseKey = who.Client.ReserveKey()
+	}
+	ask := func(ctx context.Context) []*boardpb.Result {
+		return who.Bound.DoBatch(client.WithIdempotencyKey(ctx, key), loop, steps)
+	}
+	c := &claim{loops: ls, who: who, board: who.Bound, loop: loop, admitted: true}
+	if len(claims) > 0 {
+		c.loop = cmp.Or(claims[0].Loop, loop)
+	}
+
+	results := ask(ctx)
+	got, err := c.acceptBatch(ctx, endings, results)
+	if err == nil || !slices.ContainsFunc(results, mayHaveRun) {
+		releaseKey()
+		return got, err
+	}
+	if who.Key == "" && len(claims) > 0 {
+		cleanUpAfter(ctx, func(ctx context.Context) {
+			defer releaseKey()
+			if slices.ContainsFunc(results, inDoubt) {
+				results = ask(inprocess.Patient(ctx))
+			}
+			var granted []Handle
+			for _, res := range results[len(endings):] {
+				if res.Outcome == boardpb.Outcome_OUTCOME_OK {
+					granted = append(granted, c.handle(c.loop, res))
+				}
+			}
+			ls.giveBackAll(ctx, who, granted)
+		})
+	} else {
+		releaseKey()
+	}
+	return Batch{}, interruption("batch")
+}
+
+func inDoubt(res *boardpb.Result) bool { return res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }
+
+func mayHaveRun(res *boardpb.Result) bool {
+	return res.Outcome == boardpb.Outcome_OUTCOME_OK || inDoubt(res)
+}
+
+// acceptBatch turns the answers to endings and to the claims behind them into a Batch.
+func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*boardpb.Result) (Batch, error) {
+	for _, res := range results {
+		if err := (&client.Error{Result: res}); transient(err) || res.Code == boardpb.Code_CODE_INTERNAL {
+			return Batch{}, err
+		}
+	}
+	got, claims := Batch{Results: slices.Clone(results[:len(endings)])}, slices.Clone(results[len(endings):])
+	grants := make([][]Grant, len(claims))
+	err := sideBySide(len(results), func(i int) (err error) {
+		if i < len(endings) {
+			if loopGone(&client.Error{Result: results[i]}) { // the caller never opened that loop, so it is told what became of its lease
+				if _, err = c.loops.Heartbeat(inprocess.Patient(ctx), c.who, endings[i].Handle, nil); final(err) {
+					got.Results[i], err = refusalOf(err), nil
+				}
+			}
+			return err
+		}
+		if i -= len(endings); claims[i].Outcome == boardpb.Outcome_OUTCOME_OK {
+			one := *c
+			if grants[i], err = one.accept(ctx, claims[i]); leaseLost(err) { // a retry, and the lease has ended since the first try
+				claims[i], err = refusalOf(err), nil
+			}
+		}
+		return err
+	})
+	if got.Grants = slices.Concat(grants...); len(claims) > 0 {
+		err = cmp.Or(err, ctx.Err())
+	}
+	if i := slices.IndexFunc(claims, func(res *boardpb.Result) bool { return res.Outcome != boardpb.Outcome_OUTCOME_OK }); i >= 0 {
+		got.Missing = claims[i]
+	}
+	return got, err
+}
+
+// giveBackAll releases grants that nobody was told of. If that fails, the leases run out.
+func (ls *Loops) giveBackAll(ctx context.Context, who Caller, granted []Handle) {
+	granted = slices.DeleteFunc(granted, func(h Handle) bool { return ls.decideOnce(h, false) })
+	who.Key = ""
+	_ = sideBySide(len(granted), func(i int) error {
+		_, err := ls.Release(inprocess.Patient(ctx), who, granted[i], true)
+		return err
+	})
+}
+
+// sideBySide makes n calls, several at a time so that they share commits, and returns the first error.
+func sideBySide(n int, call func(i int) error) error {
+	var calls errgroup.Group
+	calls.SetLimit(heartbeatsAtOnce)
+	for i := range n {
+		calls.Go(func() error { return call(i) })
+	}
+	return calls.Wait()
+}
+
+// final reports a refusal that asking again would not change.
+func final(err error) bool { return refusalOf(err) != nil && !transient(err) }
+
+func leaseLost(err error) bool {
+	return loopGone(err) || slices.ContainsFunc([]error{client.ErrNoLease, client.ErrStaleLease, client.ErrLeaseExpired, client.ErrNotHolder},
+		func(lost error) bool { return errors.Is(err, lost) })
+}
