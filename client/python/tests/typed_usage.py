@@ -14,6 +14,9 @@ def blocking(board: Board) -> None:
         assert_type(lease.retried, Retried | None)
         with lease.lock("src") as lock:
             assert_type(lock, Lock)
+    with board.claim_batch("claims/*", 8) as leases:
+        assert_type(board.finish_batch(leases, [lease.input for lease in leases]), list[Result])
+    board.work_batch("claims/*", lambda leases: [lease.input for lease in leases], size=8)
     assert_type(next(board.inbox()), Message)
     assert_type(board.ask("human", "May I?"), Message | None)
     assert_type(board.cancel("claims/*", reason="wrong prompt"), Steered)

@@ -1,11 +1,12 @@
 """The blocking client. Its methods take their code, types and documentation from the asyncio client."""
 
 import inspect
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
+from ._batchworker import BatchJob, BatchWorker, returned_for
 from ._block import AsyncBlock
 from ._board import AsyncBoard
 from ._causes import StopWork
@@ -152,6 +153,8 @@ class Board(Client):
     post_all = _call(AsyncBoard.post_all)
     claim = _enter(AsyncBoard.claim, Lease)
     claim_all = _enter(AsyncBoard.claim_all, _leases)
+    claim_batch = _enter(AsyncBoard.claim_batch, _leases)
+    finish_batch = _call(AsyncBoard.finish_batch)
     adopt = _enter(AsyncBoard.adopt, Lease)
     results = _iterate(AsyncBoard.results)
     removed = _call(AsyncBoard.removed)
@@ -238,8 +241,43 @@ class Board(Client):
                 raise StopWork("Board.work needs a plain function: use AsyncBoard for an async one")
             return result
 
-        worker = Worker(self._async, pattern, call, ttl, until_empty, max_attempts, retry_after, stop, time_limit)
+        worker = Worker(self._async, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, call)
         with closing(threads):
             return drive(worker.run(concurrency))
 
     work.__doc__ = AsyncBoard.work.__doc__
+
+    def work_batch(
+        self,
+        pattern: str,
+        function: Callable[[Sequence[Lease]], Iterable[Any] | None],
+        *,
+        size: int,
+        concurrency: int = 1,
+        ttl: float | None = None,
+        until_empty: bool = False,
+        max_attempts: int | None = None,
+        retry_after: float | None = None,
+        stop: Flag | None = None,
+        time_limit: float | None = None,
+    ) -> WorkSummary:
+        threads = JobThreads()
+        in_own_thread = concurrency > 1 or bool(time_limit)
+
+        def job(leases: Sequence[AsyncLease]) -> list[Any]:
+            results = function(tuple(map(Lease, leases)))
+            if inspect.iscoroutine(results):
+                results.close()
+                raise StopWork("Board.work_batch needs a plain function: use AsyncBoard for an async one")
+            return returned_for(leases, results)  # A generator does its work only now.
+
+        async def call(leases: Sequence[AsyncLease]) -> list[Any]:
+            return threads.run(partial(job, leases), BatchJob(leases)) if in_own_thread else job(leases)
+
+        worker = BatchWorker(
+            self._async, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, call, size
+        )
+        with closing(threads):
+            return drive(worker.run(concurrency))
+
+    work_batch.__doc__ = AsyncBoard.work_batch.__doc__

@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal, Self
 
 from ._agents import AgentCalls
+from ._batches import BatchCalls
 from ._deliberation import DeliberationCalls
 from ._inbox import InboxCalls
 from ._keys import KeyCalls
 from ._locks import LockCalls
 from ._phases import PhaseCalls
-from ._queue import QueueCalls
 from ._records import Object, encode
 from ._results import ResultCalls
 from ._rules import RuleCalls
@@ -20,7 +20,7 @@ from ._watch import AsyncWatch
 
 class AsyncBoard(
     KeyCalls,
-    QueueCalls,
+    BatchCalls,
     SteeringCalls,
     RuleCalls,
     ResultCalls,

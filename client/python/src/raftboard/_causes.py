@@ -13,6 +13,10 @@ class StopWork(Exception):
     """Raise this for a fault of the worker. The item keeps its attempt, and `work` raises it again."""
 
 
+class Permanent(Exception):
+    """Raise this for an item that no further attempt can help. The item is parked at once."""
+
+
 class RetryAfter(Exception):
     """Raise this to try the item again after so many seconds, but within a day. The attempt does not count."""
 

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TypeVar
 
-from ._causes import is_clean_exit, is_interruption, postponement
+from ._causes import Permanent, is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._records import Object, encode, millis
@@ -84,11 +84,17 @@ class Hold:
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = False
+        self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
+        self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
         self.over = asyncio.Event()
         self._loss: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
         self._keeper: asyncio.Task[None] | None = None
         session.holds[grant["key"], grant["generation"]] = self
+
+    @property
+    def name(self) -> str:
+        return str(self.grant["key"])
 
     def loss(self) -> LeaseLost | None:
         """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
@@ -117,7 +123,7 @@ class Hold:
         sent = now()
         request = replace(self._renewal, body=encode({"extend_ms": millis(extend)})) if extend else self._renewal
         try:
-            answer = await self.session.send(request)
+            answer = await self.send_renewal(request)
         except LeaseLost as error:
             if not self.ending:  # Otherwise the holder's own request may have ended the lease.
                 await self.refused(error)
@@ -241,7 +247,8 @@ class Claim:
         finally:
             loss = None
             if self.session.engine is engine():  # A forked child leaves its parent's leases alone.
-                loss = next(filter(None, (hold.loss() for hold in self.holds if not hold.ended_elsewhere)), None)
+                losses = (hold.loss() for hold in self.holds if not (hold.ended_elsewhere or hold.reported))
+                loss = next(filter(None, losses), None)
                 closing = self.session.clean_up(self.close(cause))
                 if not isinstance(cause, GeneratorExit | Unavailable):
                     hurried = loss or (cause and postponement(cause) is None)
@@ -326,6 +333,8 @@ class Claim:
             return release_later(grant["lease"], delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
+        if self.delivered and isinstance(cause, Permanent) and is_posted(grant):
+            return post(f"{path}/fail", reason=failure_reason(cause), park=True)
         if self.delivered and cause is not None and not is_interruption(cause):
             return post(f"{path}/fail", reason=failure_reason(cause), retry_after_ms=millis(retry_delay(grant)))
         return post(f"{path}/release", refund=cause is not None or not self.delivered)
@@ -381,13 +390,16 @@ class Claim:
             await hold.give_up()
         await self.close(cause)
 
-    async def _give_back(self, cause: BaseException | None) -> None:
+    async def _learn_grants(self) -> None:
         if self._unanswered:
             with suppress(LeaseLost):
                 await self._request(self._unanswered)
             self._unanswered = None
+
+    async def _give_back(self, cause: BaseException | None) -> None:
+        await self._learn_grants()
         for hold in self.holds:
-            if not hold.ended and not hold.halt():  # The board fails an overdue attempt within a second.
+            if not (hold.ended or hold.reported or hold.halt()):  # The board fails an overdue attempt within a second.
                 try:
                     await self._end(hold, cause)
                 except LeaseLost as error:

@@ -7,16 +7,31 @@ import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any
+from typing import Any, Protocol
 
 from ._causes import StopWork, is_interruption
-from ._engine import log, now
-from ._holding import Hold
+from ._engine import T, log, now
+from ._session import Session
 
 GRACE = 1.0  # How long a blocking job has to notice its loss before another takes its place.
 
 
-async def run_until_halted(job: Awaitable[Any], hold: Hold) -> Any:
+class Held(Protocol):
+    """What a job works under: one lease, or those of a batch."""
+
+    session: Session
+    limit_at: float
+    halted: Future[None]
+
+    @property
+    def name(self) -> str: ...
+
+    def time_left(self) -> float | None: ...
+
+    async def give_up(self) -> None: ...
+
+
+async def run_until_halted(job: Awaitable[Any], hold: Held) -> Any:
     """Await a job, and cancel it when it must stop."""
 
     def halt(_: object) -> None:
@@ -65,8 +80,8 @@ class JobThreads:
         self._idle: queue.SimpleQueue[_JobThread] = queue.SimpleQueue()
         self._closed = False
 
-    def run(self, job: Callable[[], Any], hold: Hold) -> Any:
-        outcome: Future[Any] = Future()
+    def run(self, job: Callable[[], T], hold: Held) -> T:
+        outcome: Future[T] = Future()
         news: queue.SimpleQueue[object] = queue.SimpleQueue()  # Ctrl-C could leave the lock of an Event held.
 
         def call() -> None:
@@ -96,7 +111,7 @@ class JobThreads:
             raise
         if not outcome.done():
             thread.jobs.put(None)
-            log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.grant["key"])
+            log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.name)
             raise TimeoutError("the job did not stop in time")
         self._idle.put(thread)
         if self._closed:  # A second Ctrl-C ends `work` before its jobs.

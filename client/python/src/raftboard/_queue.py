@@ -179,7 +179,7 @@ class QueueCalls(Client):
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
         fails on attempt `max_attempts` is parked, as is one whose result is too large. Without that
         limit or one in the namespace, an item that always fails is tried for ever. RetryAfter
-        delays the item without using an attempt.
+        delays the item without using an attempt, and Permanent parks it.
 
         A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
         An async job is cancelled. A blocking job finds its lease lost, and if it does not return within
@@ -193,7 +193,7 @@ class QueueCalls(Client):
                 raise StopWork("AsyncBoard.work needs an async function: use Board for a plain one")
             return await run_until_halted(result, lease._held)
 
-        worker = Worker(self, pattern, checked, ttl, until_empty, max_attempts, retry_after, stop, time_limit)
+        worker = Worker(self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, checked)
         return await worker.run(concurrency)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:

@@ -3,26 +3,30 @@
 import asyncio
 import concurrent.futures
 import threading
+from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import Any, Protocol
+from itertools import chain
+from typing import Any, Generic, Protocol, TypeVar
 
-from ._causes import StopWork, is_clean_exit, is_interruption, is_stray_cancellation, postponement
+from ._causes import Permanent, StopWork, is_clean_exit, is_interruption, is_stray_cancellation, postponement
 from ._client import Client
 from ._engine import PARTING_TIME, backoff, first, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
-from ._records import encode, given, millis
+from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 
 STOP_POLL = 0.1
 WARN_AT_ATTEMPT = 3
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
+
+C = TypeVar("C", bound=Claim)
 
 
 class Stuck(Error):
@@ -55,7 +59,7 @@ class WorkSummary:
     for_others: int = field(default=0, compare=False)
 
 
-def _passes(error: Error) -> bool:
+def passes(error: Error) -> bool:
     return isinstance(error, Unavailable | RateLimited) or error.code == "limit_leases"
 
 
@@ -81,21 +85,22 @@ def _stuck(pattern: str, queue: Queue) -> Stuck:
     return Stuck.make("stuck", message, hint, **queue.json)
 
 
-def _some(keys: Iterable[str]) -> str:
+def some(keys: Iterable[str]) -> str:
     names = sorted(keys)
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
 
-def _ends_worker(error: BaseException) -> bool:
+def ends_worker(error: BaseException) -> bool:
     """sys.exit(2) reports that a job has failed. sys.exit(0) and unknown BaseExceptions ask for more."""
     return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError)
 
 
 @dataclass
-class Worker:
+class BaseWorker(ABC, Generic[C]):
+    """The slots of a worker, and how it ends one item. A subclass calls the function."""
+
     client: Client
     pattern: str
-    function: Callable[[AsyncLease], Awaitable[Any]]
     ttl: float | None
     until_empty: bool
     max_attempts: int | None
@@ -108,7 +113,7 @@ class Worker:
         self._error: BaseException | None = None
         self._interrupted = self._warned = self._looked_below = False
         self._offer_limit_at = 0.0
-        self._working: dict[Claim, str] = {}  # The keys of the items whose function runs.
+        self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
@@ -143,14 +148,14 @@ class Worker:
             raise error
         self._stopped = self._interrupted = True
         self._error = error
-        if keys := _some(self._working.copy().values()):
+        if keys := some(chain(*self._working.copy().values())):
             log.warning("the worker stops once it has finished %s: press Ctrl-C again to give up that work", keys)
 
     def _abandon(self, cause: BaseException) -> None:
         self._stopped = True
         if working := self._working.copy():
             closing = [claim.session.clean_up(claim.abandon(cause)) for claim in working]
-            log.warning("the worker gives back %s", _some(working.values()))
+            log.warning("the worker gives back %s", some(chain(*working.values())))
             concurrent.futures.wait(closing, PARTING_TIME)
 
     async def _slot(self) -> None:
@@ -164,7 +169,7 @@ class Worker:
                     if isinstance(error, LeaseLost) and error.cause in HALTS:
                         log.warning("the worker gives up a job: %s", error.message)
                         continue
-                    if not (_passes(error) or isinstance(error, LeaseLost)):
+                    if not (passes(error) or isinstance(error, LeaseLost)):
                         raise
                     await self._pause(error, failures)
                     failures += 1
@@ -178,35 +183,45 @@ class Worker:
         await self.client._run(asyncio.sleep(backoff(failures)))
 
     async def _series(self) -> None:
-        """Claim an item, and work for as long as each completion brings another."""
+        """Claim, and work for as long as each completion brings more."""
         run = self.client._run
         limit = self.max_attempts if self._offers_limit else None
-        claim = ChainedClaim(
-            self.client._session,
-            next=self.pattern,
-            ttl_ms=millis(self.ttl),
-            max_attempts=limit,
-            time_limit_ms=millis(self.time_limit) or None,
+        claim = self._new_claim(
+            {
+                "next": self.pattern,
+                "ttl_ms": millis(self.ttl),
+                "max_attempts": limit,
+                "time_limit_ms": millis(self.time_limit) or None,
+            }
         )
-        async with claim.scope(run):  # It refunds an attempt that `_attempt` did not end.
+        async with claim.scope(run):  # It refunds an attempt that `_work_through` did not end.
             try:
                 await run(self._acquire(claim))
             except Error as error:
                 if not (limit and error.code == "not_active"):  # Below feature level 3 a claim has no max_attempts.
                     raise
                 self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
-            while claim.holds and not self._stopping:
-                hold = claim.holds[0]
-                self._working[claim] = hold.grant["key"]
-                try:
-                    await self._attempt(claim, AsyncLease(hold.grant, hold, run))
-                finally:
-                    del self._working[claim]
-                    with self._counting:
-                        self._counts[_ending(hold)] += 1
-                if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
-                    return
-                await run(claim.holds[0].start())
+            await self._work_through(claim)
+
+    @abstractmethod
+    def _new_claim(self, body: Object) -> C: ...
+
+    @abstractmethod
+    async def _work_through(self, claim: C) -> None: ...
+
+    @contextmanager
+    def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
+        self._working[claim] = [hold.name for hold in holds]
+        try:
+            yield
+        finally:
+            del self._working[claim]
+            with self._counting:
+                self._counts.update(map(_ending, holds))
+
+    def _chains(self, claim: Claim) -> bool:
+        """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
+        return not (self._stopping or (self._offers_limit and not claim.body["max_attempts"]))
 
     async def _acquire(self, claim: Claim) -> None:
         await claim.acquire()
@@ -237,6 +252,101 @@ class Worker:
         if queue.counts["parked"] or queue.stuck:
             self._error = self._error or _stuck(self.pattern, queue)
 
+    async def _deliver(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
+        try:
+            if not lease._held.ended:
+                await self._complete(claim, lease, result)
+        except (TypeError, ValueError, RecursionError) as error:  # The result is not JSON.
+            await self._fail(lease, error)
+        except LeaseLost:
+            if not lease._held.ended_elsewhere:
+                raise
+        except Error as error:
+            if passes(error) or error.code == "limit_board_bytes":
+                raise
+            await self._fail(lease, error)
+
+    async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
+        """Keep trying while the lease lives, because giving up would throw finished work away."""
+        key, failures = None, 0
+        while True:
+            if key is None:  # A repeat under the same key needs the same body.
+                body = encode({"result": result} | (given(**claim.body) if self._chains(claim) else {}))
+            try:
+                request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
+                await self.client._run(claim.complete(request))
+                return
+            except Error as error:
+                full = error.code == "limit_board_bytes" and not self.until_empty
+                if not (passes(error) or full) or lease.lost or self._stopping:
+                    raise
+                key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
+                await self._pause(error, failures)
+                failures += 1
+
+    async def _postpone(self, lease: AsyncLease, delay: float) -> None:
+        lease.check()
+        if not lease._held.ended:
+            await lease.release(retry_after=delay)
+
+    async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
+        """A `shared` error has ended a whole batch, so it does not show that this item is hopeless."""
+
+        async def send(park: bool) -> None:
+            delay = None if park else self.retry_after
+            await with_reason(error, lambda shown: lease.fail(shown, retry_after=delay, park=park))
+
+        lease.check()
+        if lease._held.ended and is_clean_exit(error):
+            return
+        self._log_failure(lease, error)
+        if lease._held.ended:
+            return
+        oversized = error is lease._held.oversized  # Another attempt would compute the same result.
+        if oversized or (isinstance(error, Permanent) and not shared):
+            try:
+                await send(park=True)
+                if oversized:
+                    log.warning("%s is parked: raise max_value_bytes or return less, and then unpark it", lease.key)
+                return
+            except Error as refusal:
+                if refusal.code != "not_active":  # Feature level 1 cannot park.
+                    raise
+        await send(park=self._is_last(lease))
+
+    def _is_last(self, lease: AsyncLease) -> bool:
+        return bool(self.max_attempts and lease.attempt >= self.max_attempts)
+
+    def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
+        log.warning("attempt %d at %s failed", lease.attempt, lease.key, exc_info=error)
+        endless = not (self.max_attempts or isinstance(error, Permanent) or error is lease._held.oversized)
+        if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
+            self._warned = True
+            log.warning(
+                "%s has failed on attempt %d, and is tried for ever unless its namespace has a limit: "
+                "pass max_attempts to work, so that it parks such items",
+                lease.key,
+                lease.attempt,
+            )
+
+
+@dataclass
+class Worker(BaseWorker[ChainedClaim]):
+    function: Callable[[AsyncLease], Awaitable[Any]]
+
+    def _new_claim(self, body: Object) -> ChainedClaim:
+        return ChainedClaim(self.client._session, **body)
+
+    async def _work_through(self, claim: ChainedClaim) -> None:
+        run = self.client._run
+        while claim.holds and not self._stopping:
+            hold = claim.holds[0]
+            with self._working_on(claim, [hold]):
+                await self._attempt(claim, AsyncLease(hold.grant, hold, run))
+            if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
+                return
+            await run(claim.holds[0].start())
+
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
             result = await self.function(lease)
@@ -250,74 +360,10 @@ class Worker:
                 raise
             if (delay := postponement(error)) is not None:
                 return await self._postpone(lease, delay)
-            if not _ends_worker(error):
+            if not ends_worker(error):
                 return await self._fail(lease, error)
             self._stopped = True
             with suppress(Error):  # The caller must get its own exception.
                 await self._fail(lease, error)
             raise
-        try:
-            if not lease._held.ended:
-                await self._complete(claim, lease, result)
-        except (TypeError, ValueError, RecursionError) as error:  # The result is not JSON.
-            await self._fail(lease, error)
-        except LeaseLost:
-            if not lease._held.ended_elsewhere:
-                raise
-        except Error as error:
-            if _passes(error) or error.code == "limit_board_bytes":
-                raise
-            await self._fail(lease, error)
-
-    async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
-        """Keep trying while the lease lives, because giving up would throw finished work away."""
-        key, failures = None, 0
-        while True:
-            if key is None:  # A repeat under the same key needs the same body.
-                last = self._stopping or (self._offers_limit and not claim.body["max_attempts"])
-                body = encode({"result": result} | ({} if last else given(**claim.body)))
-            try:
-                request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
-                await self.client._run(claim.complete(request))
-                return
-            except Error as error:
-                full = error.code == "limit_board_bytes" and not self.until_empty
-                if not (_passes(error) or full) or lease.lost or self._stopping:
-                    raise
-                key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
-                await self._pause(error, failures)
-                failures += 1
-
-    async def _postpone(self, lease: AsyncLease, delay: float) -> None:
-        lease.check()
-        if not lease._held.ended:
-            await lease.release(retry_after=delay)
-
-    async def _fail(self, lease: AsyncLease, error: BaseException) -> None:
-        async def send(park: bool) -> None:
-            delay = None if park else self.retry_after
-            await with_reason(error, lambda shown: lease.fail(shown, retry_after=delay, park=park))
-
-        lease.check()
-        if lease._held.ended and is_clean_exit(error):
-            return
-        log.warning("attempt %d at %s failed", lease.attempt, lease.key, exc_info=error)
-        if lease._held.ended:
-            return
-        if error is lease._held.oversized:  # Another attempt would compute the same result.
-            try:
-                await send(park=True)
-                log.warning("%s is parked: raise max_value_bytes or return less, and then unpark it", lease.key)
-                return
-            except Error as refusal:
-                if refusal.code != "not_active":  # Feature level 1 cannot park.
-                    raise
-        await send(park=bool(self.max_attempts and lease.attempt >= self.max_attempts))
-        if not self.max_attempts and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
-            self._warned = True
-            log.warning(
-                "%s has failed on attempt %d, and is tried for ever unless its namespace has a limit: "
-                "pass max_attempts to work, so that it parks such items",
-                lease.key,
-                lease.attempt,
-            )
+        await self._deliver(claim, lease, result)

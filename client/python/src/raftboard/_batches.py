@@ -1,0 +1,94 @@
+"""Several items of a queue at once."""
+
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from typing import Any
+
+from ._batching import BatchClaim, Ending, check_size, finish_each
+from ._batchworker import BatchJob, BatchWorker, one_for_each, returned_for
+from ._block import claim_block
+from ._causes import Permanent, StopWork
+from ._jobs import run_until_halted
+from ._lease import AsyncLease, ItemGrant
+from ._queue import QueueCalls
+from ._records import Result, millis
+from ._worker import Flag, WorkSummary
+
+
+class BatchCalls(QueueCalls):
+    @claim_block
+    async def claim_batch(
+        self,
+        pattern: str,
+        size: int,
+        *,
+        ttl: float | None = None,
+        wait: float = 0,
+        max_attempts: int | None = None,
+        time_limit: float | None = None,
+    ) -> AsyncIterator[list[AsyncLease]]:
+        """Like `claim(next=pattern)`, for up to `size` items in one commit. The list is empty if none was ready.
+
+        `wait` waits for the first item only. End the leases with `finish_batch`, or one by one.
+        """
+        check_size("size", size)
+        claim = BatchClaim(
+            self._session,
+            size,
+            next=pattern,
+            ttl_ms=millis(ttl),
+            max_attempts=max_attempts or None,
+            time_limit_ms=millis(time_limit) or None,
+        )
+        async with claim.scope(self._run):
+            yield await self._acquire(claim, wait)
+
+    async def finish_batch(self, leases: Sequence[ItemGrant], results: Iterable[Any]) -> list[Result]:
+        """Complete each lease with the result at its position, in one commit, and return an answer for each.
+
+        An exception in place of a result fails that item. Permanent parks it, RetryAfter delays it, and
+        StopWork gives it back; the last two use no attempt. An item that the board refuses leaves the others
+        standing. Its answer is false, and has the code as its `outcome`.
+        """
+        outcomes = one_for_each(results, len(leases))
+        endings = [
+            Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent))
+            for lease, outcome in zip(leases, outcomes, strict=True)
+        ]
+        rows = await self._run(finish_each(self._session, endings))
+        return [Result.parse({"outcome": row.get("code"), **row}) for row in rows]
+
+    async def work_batch(
+        self,
+        pattern: str,
+        function: Callable[[Sequence[AsyncLease]], Awaitable[Iterable[Any] | None]],
+        *,
+        size: int,
+        concurrency: int = 1,
+        ttl: float | None = None,
+        until_empty: bool = False,
+        max_attempts: int | None = None,
+        retry_after: float | None = None,
+        stop: Flag | None = None,
+        time_limit: float | None = None,
+    ) -> WorkSummary:
+        """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
+
+        The worker does not wait for a batch to fill. An exception in place of a result concerns that item
+        alone, as in `finish_batch`. One that the function raises concerns them all. From its second attempt
+        on an item runs alone, so one that always makes the function raise gets no others parked. That needs
+        a limit of at least two attempts.
+
+        The job is stopped after `time_limit` seconds, or once all its items are cancelled.
+        """
+
+        async def checked(leases: Sequence[AsyncLease]) -> list[Any]:
+            results = function(leases)
+            if not inspect.isawaitable(results):
+                raise StopWork("AsyncBoard.work_batch needs an async function: use Board for a plain one")
+            return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
+
+        worker = BatchWorker(
+            self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, checked, size
+        )
+        return await worker.run(concurrency)

@@ -1,0 +1,221 @@
+"""Getting, renewing and ending several leases with one request each time. These coroutines run on the engine."""
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from ._causes import StopWork, postponement
+from ._engine import now
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
+from ._holding import Claim, Hold, failure_reason, release_later, retry_delay
+from ._records import Object, decode, encode, millis
+from ._session import MAX_BODY_BYTES, Request, Session, post
+
+MAX_BATCH = 256
+FINISH = "claims/finish"
+ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
+RENEWALS_MEET_IN = 0.01
+
+
+def check_size(name: str, size: int) -> None:
+    if not 1 <= size <= MAX_BATCH:
+        raise ValueError(f"{name} must be between 1 and {MAX_BATCH}")
+
+
+@dataclass(frozen=True)
+class Ending:
+    """One item of a batch: the request that would end its lease alone, and the count of WorkSummary for that."""
+
+    hold: Hold
+    request: Request
+    how: str
+
+    @classmethod
+    def of(cls, hold: Hold, outcome: Any, *, retry_after: float | None = None, park: bool = False) -> "Ending":
+        """An exception fails, postpones or gives back the item. Anything else is its result."""
+        handle = hold.grant["lease"]
+        if not isinstance(outcome, BaseException):
+            return cls(hold, Request("POST", f"claims/{handle}/complete", encode({"result": outcome})), "done")
+        if isinstance(outcome, StopWork):
+            return cls.giving_back(hold)
+        if (delay := postponement(outcome)) is not None:
+            return cls(hold, release_later(handle, delay), "postponed")
+        if park:
+            retry_after = None
+        elif retry_after is None:
+            retry_after = retry_delay(hold.grant)
+        request = post(
+            f"claims/{handle}/fail", reason=failure_reason(outcome), retry_after_ms=millis(retry_after), park=park
+        )
+        return cls(hold, request, "failed")
+
+    @classmethod
+    def giving_back(cls, hold: Hold) -> "Ending":
+        return cls(hold, post(f"claims/{hold.grant['lease']}/release", refund=True), "given_back")
+
+
+def in_parts(endings: Sequence[Ending]) -> Iterator[list[Ending]]:
+    """Split endings into as few requests as can carry them."""
+    part: list[Ending] = []
+    size = 0
+    for ending in endings:
+        more = len(ending.request.body) + ITEM_OVERHEAD
+        if part and (len(part) == MAX_BATCH or size + more > MAX_BODY_BYTES - ITEM_OVERHEAD):
+            yield part
+            part, size = [], 0
+        part.append(ending)
+        size += more
+    if part:
+        yield part
+
+
+def finish_request(endings: Sequence[Ending], claim: Object) -> Request:
+    """Join the bodies of the single requests, so that no result is encoded twice."""
+    items = []
+    for ending in endings:
+        _, handle, verb = ending.request.path.split("/")
+        items.append(b'{"lease":%b,"%b":%b}' % (encode(handle), verb.encode(), ending.request.body))
+    return Request("POST", FINISH, b'{"items":[%b]%b' % (b",".join(items), b"," + encode(claim)[1:] if claim else b"}"))
+
+
+async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
+    """Send a finish_request, and note which leases it ends. The answer is empty if they have to go one by one."""
+    for ending in endings:
+        ending.hold.ending = True
+    try:
+        answer = await session.send(request)
+    except Error as error:
+        if is_unknown_to_node(error) or error.code == "too_large":
+            return {}
+        raise
+    finally:
+        for ending in endings:
+            ending.hold.ending = False
+    for ending, row in zip(endings, answer["results"], strict=True):
+        if row.get("outcome") == "ok":
+            await ending.hold.stop(ending.how)
+        elif isinstance(loss := refusal(row), LeaseLost):
+            await ending.hold.refused(loss)
+    return answer
+
+
+async def finish_each(session: Session, endings: Sequence[Ending]) -> list[Object]:
+    """Return the board's answer for each ending, whether it is a refusal or not."""
+    rows: list[Object] = []
+    for part in in_parts(endings):
+        answer = await send_endings(session, part, finish_request(part, {}))
+        rows += answer["results"] if answer else [await _finish_alone(ending) for ending in part]
+    for ending in endings:
+        if ending.hold.loss():
+            ending.hold.reported = True
+    return rows
+
+
+async def _finish_alone(ending: Ending) -> Object:
+    try:
+        with needs_new_node():
+            return await ending.hold.finish(ending.request, ending.how)
+    except (Unavailable, RateLimited):
+        raise
+    except Error as error:
+        return {"key": ending.hold.grant["key"], **error.json}
+
+
+class SharedRenewals:
+    """Sends the heartbeats of leases that were granted together, and so fall due together, in one request."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._due: set[str] = set()
+        self._round: asyncio.Task[dict[str, Object]] | None = None
+
+    async def send(self, heartbeat: Request) -> Object:
+        if "extend_ms" in decode(heartbeat.body):
+            return await self._session.send(heartbeat)
+        handle = heartbeat.path.split("/")[1]
+        self._due.add(handle)
+        if not self._round:
+            self._round = asyncio.create_task(self._renew(heartbeat))
+            # Reading the exception keeps asyncio from logging one that came after every lease had ended.
+            self._round.add_done_callback(lambda task: task.cancelled() or task.exception())
+        try:
+            row = (await asyncio.shield(self._round))[handle]
+        except Error as error:
+            if not is_unknown_to_node(error):
+                raise
+            return await self._session.send(heartbeat)
+        if "code" in row:
+            raise refusal(row)
+        return row
+
+    async def _renew(self, like: Request) -> dict[str, Object]:
+        await asyncio.sleep(RENEWALS_MEET_IN)
+        due, self._due, self._round = self._due, set(), None
+        answer = await self._session.send(replace(like, path="claims/heartbeat", body=encode({"leases": list(due)})))
+        return {row["lease"]: row for row in answer["results"]}
+
+
+class BatchClaim(Claim):
+    """A claim of several items by pattern. Finishing some of them can add the next ones to `holds`."""
+
+    route = "claims/batch"
+
+    def __init__(self, session: Session, count: int, **body: object) -> None:
+        super().__init__(session, count=count, **body)
+        self._count = count
+        self._old_node = False
+        self._endings: Sequence[Ending] = ()
+
+    async def acquire(self, wait: float = 0) -> None:
+        await super().acquire(wait)
+        while self._old_node and self.answer["outcome"] == "ok" and len(self.holds) < self._count:
+            await self._add(post(self.route, **self.body))
+
+    async def finish(self, endings: Sequence[Ending], request: Request) -> None:
+        """Send a finish_request. The leases that it does not end stay as they are."""
+        self._endings = endings
+        await self._add(request)
+
+    async def _add(self, request: Request) -> None:
+        known = len(self.holds)
+        self._asking = asyncio.create_task(self._send(request))
+        await asyncio.shield(self._asking)  # `close` needs the answer.
+        await asyncio.gather(*(hold.start() for hold in self.holds[known:]))
+
+    async def _request(self, request: Request) -> None:
+        sent = now()
+        try:
+            answer = await (self._finish(request) if request.path == FINISH else self._claim(request))
+        except Error as error:
+            if not isinstance(error, Unavailable | RateLimited):
+                self._unanswered = None
+            raise
+        self._unanswered = None
+        renewals = SharedRenewals(self.session)
+        for grant in answer.get("claims", ()):
+            self.holds.append(hold := self._hold(grant, sent))
+            hold.send_renewal = renewals.send
+        if "lease" in answer:
+            self.holds.append(self._hold(answer, sent))
+
+    async def _finish(self, request: Request) -> Object:
+        return await send_endings(self.session, self._endings, request)
+
+    async def _claim(self, request: Request) -> Object:
+        try:
+            self.answer = await self.session.send(request)
+        except Error as error:
+            if not is_unknown_to_node(error):
+                raise
+            self._old_node = True
+            body = {name: value for name, value in decode(request.body).items() if name != "count"}
+            self.answer = await self.session.send(replace(request, path=Claim.route, body=encode(body)))
+        return self.answer
+
+    async def _give_back(self, cause: BaseException | None) -> None:
+        await self._learn_grants()
+        left = [hold for hold in self.holds if not (hold.ended or hold.reported or hold.loss())]
+        for part in in_parts([Ending(hold, self._release(hold.grant, cause), "given_back") for hold in left]):
+            await send_endings(self.session, part, finish_request(part, {}))
+        await super()._give_back(cause)  # It ends what the board has refused, and reports lost leases.

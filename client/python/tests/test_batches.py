@@ -1,0 +1,198 @@
+"""Several items at once."""
+
+import asyncio
+import re
+import signal
+import threading
+
+import pytest
+
+import raftboard
+from raftboard import Item, Permanent, RetryAfter, StopWork, Stuck, WorkSummary
+
+
+def post(board, count):
+    board.post_all(Item(f"claims/{n}", n) for n in range(count))
+
+
+def squares(leases):
+    return [lease.input**2 for lease in leases]
+
+
+def results(board):
+    return [item.result for item in board.results("claims/*", order="posted")]
+
+
+def counts(board):
+    return {status: count for status, count in board.counts("claims/*").items() if count and status != "entries"}
+
+
+def posted_routes(relay):
+    """The routes of the requests so far, without the reads that the client makes by itself."""
+    found = (re.match(rb"POST \S*/claims\S*?(/\w+) ", request) for request in list(relay.requests.queue))
+    return [match[1].decode() for match in found if match and match[1] != b"/ended"]
+
+
+def assert_no_attempt_was_used(board, count):
+    with board.claim_batch("claims/*", 256) as leases:
+        assert [lease.attempt for lease in leases] == [1] * count
+
+
+def test_a_batch_has_an_answer_for_each_item(board, relay):
+    with board.claim_batch("claims/*", 8, wait=0.1) as leases:
+        assert leases == board.finish_batch(leases, []) == []
+    post(board, 8)
+    with relay.board.claim_batch("claims/*", 10) as leases:
+        board.cancel("claims/1")
+        with pytest.raises(ValueError, match="needs as many results"):
+            relay.board.finish_batch(leases, [1])
+        outcomes = [None, 1, ValueError("no"), Permanent("never"), RetryAfter(600), StopWork()]
+        answers = relay.board.finish_batch(leases[:6], outcomes)
+        assert [answer.outcome for answer in answers] == ["ok", "no_lease", "ok", "ok", "ok", "ok"]
+        assert not answers[1] and leases[1].cancelled
+        leases[6].complete(6)
+    assert posted_routes(relay) == ["/batch", "/finish", "/complete", "/finish"]
+    assert results(board) == [None, 6]
+    assert [row["key"] for row in board.claims(state="parked")] == ["claims/3"]
+    ended = [board.get(f"claims/{n}").json["lease"]["ended_by"] for n in (2, 4, 5, 7)]
+    assert ended[0] == "failed" and "failed" not in ended[1:]
+
+
+def test_a_batch_waits_for_its_first_item_and_is_renewed_in_one_request(board, relay):
+    threading.Thread(target=lambda: (relay.await_request(b"wait_ms"), post(board, 5))).start()
+    with relay.board.claim_batch("claims/*", 8, wait=60, ttl=3) as leases:
+        assert len(leases) == 5
+        relay.await_request(b"/claims/heartbeat")
+        relay.await_request(b"/claims/heartbeat")
+        assert all(relay.board.finish_batch(leases, squares(leases)))
+
+
+def test_a_worker_finishes_and_claims_in_one_request_although_answers_are_lost(board, relay):
+    post(board, 10)
+    relay.lose_first_answers()
+    sizes = []
+
+    def job(leases):
+        sizes.append(len(leases))
+        yield from squares(leases)
+
+    assert relay.board.work_batch("claims/*", job, size=4, until_empty=True) == WorkSummary(done=10)
+    assert (sizes, results(board)) == ([4, 4, 2], [n * n for n in range(10)])
+    assert posted_routes(relay)[:8] == ["/batch"] * 2 + ["/finish"] * 6
+
+
+def test_results_that_exceed_one_request_are_all_stored(board):
+    post(board, 256)
+    summary = board.work_batch("claims/*", lambda leases: ["x" * 20_000] * len(leases), size=256, until_empty=True)
+    assert summary == WorkSummary(done=256)
+
+
+def test_each_item_of_an_async_batch_ends_in_its_own_way(board, options):
+    post(board, 8)
+    client = raftboard.AsyncBoard(**options)
+
+    async def job(leases):
+        if len(leases) < 8:
+            return squares(leases)
+        await client.cancel("claims/1")
+        await leases[2].complete("by itself")
+        return [0, 1, 2, ValueError("no"), Permanent("never"), RetryAfter(0), "x" * (5 << 20), {"no JSON"}]
+
+    with pytest.raises(Stuck) as stuck:
+        asyncio.run(client.work_batch("claims/*", job, size=8, until_empty=True, max_attempts=2, retry_after=0))
+    assert stuck.value.summary == WorkSummary(done=5, failed=4, cancelled=1, postponed=1)
+    assert results(board) == [0, "by itself", 9, 25, 49]
+    assert [row["key"] for row in board.claims(state="parked")] == ["claims/4", "claims/6"]
+
+
+@pytest.mark.parametrize("fault", ["raises", "gives up", "miscounts"])
+def test_an_item_that_ends_every_batch_is_parked_alone(board, fault):
+    post(board, 9)
+
+    def job(leases):
+        if all(lease.input != 1 for lease in leases):
+            return squares(leases)
+        if fault == "miscounts":
+            return squares(leases)[1:]
+        raise (ValueError if fault == "raises" else Permanent)("poison")
+
+    with pytest.raises(Stuck):
+        board.work_batch("claims/*", job, size=4, until_empty=True, max_attempts=2, retry_after=0)
+    assert results(board) == [n * n for n in range(9) if n != 1]
+    assert counts(board) == {"done": 8, "parked": 1}
+
+
+def test_a_job_is_stopped_at_its_time_limit_and_when_its_last_item_is_cancelled(board, options):
+    post(board, 2)
+    client = raftboard.AsyncBoard(**options)
+
+    async def hang(leases):
+        await asyncio.Event().wait()
+
+    async def cancel(leases):
+        await client.cancel(leases[0].key)
+        await leases[0].wait_lost()
+        await client.cancel(leases[1].key)
+        await hang(leases)
+
+    summary = asyncio.run(client.work_batch("claims/*", cancel, size=2, ttl=3600, until_empty=True))
+    assert summary == WorkSummary(cancelled=2)
+
+    stop = threading.Event()
+
+    def overrun(leases):
+        stop.set()
+        assert all(lease.wait_lost(60) for lease in leases)
+        return squares(leases)
+
+    board.post_all(Item(f"claims/late/{n}", n) for n in range(2))
+    assert board.work_batch("claims/late/*", overrun, size=2, time_limit=0.5, stop=stop) == WorkSummary(failed=2)
+
+
+def test_a_worker_that_stops_keeps_its_results_and_claims_no_more(board):
+    post(board, 6)
+    stop = threading.Event()
+    assert board.work_batch("claims/*", lambda batch: stop.set() or squares(batch), size=2, stop=stop).done == 2
+    with pytest.raises(StopWork, match="no GPU"):
+        board.work_batch("claims/*", lambda batch: [4, StopWork("no GPU")], size=2)
+    assert results(board) == [0, 1, 4]
+    assert_no_attempt_was_used(board, 3)
+
+
+def test_ctrl_c_gives_a_batch_back(board, start_script):
+    post(board, 3)
+    worker = start_script(
+        "import signal\nsignal.signal(signal.SIGINT, signal.default_int_handler)\n"
+        "def job(leases):\n    print(len(leases), flush=True)\n    leases[0].wait_lost()\n"
+        "board.work_batch('claims/*', job, size=3)"
+    )
+    assert worker.stdout.readline() == "3\n"
+    worker.send_signal(signal.SIGINT)
+    assert "KeyboardInterrupt" in worker.communicate(timeout=60)[1]
+    with board.claim_batch("claims/*", 3, wait=60) as leases:
+        assert [lease.attempt for lease in leases] == [1] * 3
+
+
+def test_a_node_without_batches_gets_the_items_one_by_one(board, relay):
+    body = b'{"code":"bad_request","field":"path","message":"there is no route"}'
+    head = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body)
+    post(board, 3)
+    relay.own_answers, relay.own_answers_for = [head + body] * 3, b"/claims/batch"
+    with relay.board.claim_batch("claims/*", 3) as leases:
+        relay.own_answers, relay.own_answers_for = [head + body], b"/claims/finish"
+        assert all(relay.board.finish_batch(leases, squares(leases)))
+    assert results(board) == [0, 1, 4]
+    assert posted_routes(relay) == ["/complete"] * 3
+
+
+def test_permanent_parks_a_single_item(board):
+    post(board, 2)
+
+    def job(lease):
+        raise Permanent("never")
+
+    with pytest.raises(Permanent), board.claim("claims/0") as lease:
+        job(lease)
+    with pytest.raises(Stuck) as stuck:
+        board.work("claims/*", job, until_empty=True)
+    assert (stuck.value.summary, counts(board)) == (WorkSummary(failed=1), {"parked": 2})
