@@ -70,6 +70,7 @@ type forking struct {
 	b     *board
 	then  *Board
 	table *descriptor
+	peek  leasePeek
 }
 
 // carry loads one record into the current table. It returns true, so that a walk goes on.
@@ -111,7 +112,7 @@ func (f *forking) leases() {
 			copies = append(copies, f.s.enc.packLease(b.name, &l))
 		}
 		if len(copies) > 0 {
-			b.sum = b.sum.plus(f.s.loadLease(b, strings.Clone(l.Key), copies))
+			b.sum = b.sum.plus(f.s.loadLease(b, strings.Clone(l.Key), copies, &f.peek))
 			b.head.liveBytes += leaseOverhead + pastOverhead*uint64(len(copies)-1) + listBytes(&l)
 		}
 		return true

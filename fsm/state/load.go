@@ -118,6 +118,7 @@ type Loader struct {
 	last     *board     // of the record before
 	gathered []*packed  // of one key of it, which are not in the state yet: see settle
 	kind     recordKind // of those
+	peek     leasePeek
 
 	forkSource *Loader
 }
@@ -283,7 +284,7 @@ func (l *Loader) settle() {
 	if key := strings.Clone(l.gathered[0].key()); l.kind == kindEntry {
 		l.account(l.last.loadKey(key, l.gathered))
 	} else {
-		l.account(l.s.loadLease(l.last, key, l.gathered))
+		l.account(l.s.loadLease(l.last, key, l.gathered, &l.peek))
 	}
 	clear(l.gathered)
 	l.gathered = l.gathered[:0]
@@ -314,7 +315,7 @@ func loaded[V any](t *Table[*V], key string) *V {
 }
 
 // loadLease adds states of one lease, oldest first.
-func (s *State) loadLease(b *board, key string, states []*packed) (sum Sum) {
+func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
 	rec := loaded(leaseTable.on(b), key)
 	if rec.now != nil {
 		s.forgetLease(b, rec.now.lease())
@@ -325,9 +326,7 @@ func (s *State) loadLease(b *board, key string, states []*packed) (sum Sum) {
 		}
 		rec.now, sum = p, sum.plus(p.sum)
 	}
-	var l boardpb.Lease
-	rec.now.readLease(&l)
-	s.rememberLease(b, &l)
+	s.rememberLease(b, peek.of(rec.now))
 	return sum
 }
 

@@ -39,11 +39,15 @@ func (i *orderItem) forget() { i.entry.Store(nil) }
 
 // add puts an item behind all others: its rev is that of the last one, or above.
 func (o *order) add(c Current) {
-	b := o.last
-	if b == nil || b.n == len(b.items) {
-		b = o.next(c.stored.Rev)
+	o.blockFor(c.stored.Rev).fill(c.stored, c.stored.Rev, c.Head, c.Space, c.Author)
+}
+
+// blockFor returns the last block, with room for an item of that rev.
+func (o *order) blockFor(rev uint64) *orderBlock {
+	if b := o.last; b != nil && b.n < len(b.items) {
+		return b
 	}
-	b.fill(c.stored, c.stored.Rev, c.Head, c.Space, c.Author)
+	return o.next(rev)
 }
 
 // next begins a block behind the last one, which is full. A rev is in one block: items that are there

@@ -36,12 +36,12 @@ func TestAnOrderWhoseTxnsNeverEndWithABlockStaysSmall(t *testing.T) {
 func TestItemsInTheOrderOfTheirRevsStayInTheirOwnWithinOne(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		revs := rapid.SliceOf(rapid.OneOf(rapid.Uint64Range(0, 5), rapid.Uint64Range(0, 1<<20), rapid.Uint64())).Draw(t, "revs")
-		items := make([]datedItem, len(revs))
+		items := make([]atRev[int], len(revs))
 		for i, rev := range revs {
-			items[i] = datedItem{rev, Current{Head: uint64(i)}}
+			items[i] = atRev[int]{rev, i}
 		}
 		want := slices.Clone(items)
-		slices.SortStableFunc(want, func(x, y datedItem) int { return cmp.Compare(x.rev, y.rev) })
+		slices.SortStableFunc(want, func(x, y atRev[int]) int { return cmp.Compare(x.rev, y.rev) })
 		if got := byRev(items, nil); !slices.Equal(got, want) {
 			t.Fatalf("got %v, want %v", got, want)
 		}

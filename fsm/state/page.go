@@ -112,6 +112,8 @@ type Page struct {
 	texts  [][]byte  // parts of the frame
 	packed []*packed // of entries and leases
 	enc    encoder
+
+	attempts attemptRoom
 }
 
 func (p *Page) split(frame []byte) error {
@@ -165,7 +167,7 @@ func (p *Page) Decode(frame []byte) error {
 	var e boardpb.Entry
 	var l boardpb.Lease
 	for _, text := range p.texts {
-		r := reader{b: text, share: true, checkText: true}
+		r := reader{b: text, share: true, checkText: true, attempts: &p.attempts}
 		if p.kind == kindEntry {
 			r.entry(&e)
 			p.packed = append(p.packed, p.enc.packEntry(p.board, &e))
@@ -176,7 +178,7 @@ func (p *Page) Decode(frame []byte) error {
 		if err := r.end(); err != nil {
 			return err
 		}
-		if big := p.packed[len(p.packed)-1].large(); big != nil { // it still points into the frame
+		if big := p.packed[len(p.packed)-1].large(); big != nil { // it still points into the frame, and to the attempts
 			if r = (reader{b: text}); p.kind == kindEntry {
 				r.entry(big.entry)
 				big.entry.Value = bytes.Clone(big.entry.Value)

@@ -19,6 +19,7 @@ type reader struct {
 	share     bool // strings point into b, as values always do
 	checkText bool // a string that is not UTF-8 is a fault
 	failed    bool
+	attempts  *attemptRoom // for those of a lease; nil: they are allocated
 }
 
 func (r *reader) fail()      { r.failed, r.at = true, len(r.b) }
@@ -129,8 +130,9 @@ func (r *reader) lease(l *boardpb.Lease) {
 	l.Reason, l.ResultRef, l.Posted, l.QueuePos = r.str(), r.str(), r.flag(), r.u64()
 	l.Previous, l.Priority, l.Needs = nil, nil, nil
 	for n := r.count(); n > 0 && !r.failed; n-- {
-		l.Previous = append(l.Previous, &boardpb.Previous{Owner: r.str(), Loop: r.str(), Generation: r.u64(), EndedBy: boardpb.EndedBy(r.u64()),
-			Reason: r.str(), PartialRefs: r.strs(), EndedTMs: r.i64(), EndedWallMs: r.i64()})
+		l.Previous = r.attempts.extend(l.Previous)
+		*l.Previous[len(l.Previous)-1] = boardpb.Previous{Owner: r.str(), Loop: r.str(), Generation: r.u64(), EndedBy: boardpb.EndedBy(r.u64()),
+			Reason: r.str(), PartialRefs: r.strs(), EndedTMs: r.i64(), EndedWallMs: r.i64()}
 	}
 	l.PartialRefs, l.EndedTMs, l.EndedWallMs, l.Rev, l.First, l.Execution = r.strs(), r.i64(), r.i64(), r.u64(), r.flag(), r.str()
 	l.PostedVersion, l.PostedPos = r.added(27), r.added(28)

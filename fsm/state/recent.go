@@ -75,6 +75,7 @@ type authors struct {
 	byName   map[string]*authored
 	byNumber map[uint32]*authored
 	last     uint32
+	recent   *authored                 // who was added last: the next item is often theirs too
 	index    btree.Map[string, uint32] // what readers get a copy of; changes when a name comes or goes
 }
 
@@ -89,7 +90,10 @@ func newAuthors() authors {
 }
 
 func (a *authors) add(name string) uint32 {
-	who := a.byName[name]
+	who := a.recent
+	if who == nil || who.items == 0 || who.name != name {
+		who = a.byName[name]
+	}
 	if who == nil {
 		for a.last++; a.last == 0 || a.byNumber[a.last] != nil; { // the numbers wrap around
 			a.last++
@@ -100,6 +104,7 @@ func (a *authors) add(name string) uint32 {
 		a.index.Set(name, who.number)
 	}
 	who.items++
+	a.recent = who
 	return who.number
 }
 
@@ -204,52 +209,6 @@ func (b *board) forgetCurrent(at uint64, e *packed) {
 	if author := b.current.remove(at, e, entryTable.on(b).garbage); author > 0 {
 		b.authors.forget(author)
 	}
-}
-
-// orderCurrent makes the order of a board's items anew, of all there are.
-func (b *board) orderCurrent(all []datedItem) {
-	b.current = order{}
-	for _, i := range byRev(all, b.meter) {
-		b.meter.spend(1)
-		b.current.add(i.Current)
-	}
-}
-
-// datedItem has the rev of its entry beside it: a look at a million entries costs more than their order.
-type datedItem struct {
-	rev uint64
-	Current
-}
-
-// byRev puts items in the order of their revs, by some bits of them at a time, and leaves those of one
-// rev as they are. It uses the slice.
-func byRev(items []datedItem, m *meter) []datedItem {
-	const bits = 8 // in one pass
-	top := uint64(0)
-	for i := range items {
-		m.spendLittle(i)
-		top = max(top, items[i].rev)
-	}
-	sorted := make([]datedItem, len(items))
-	for shift := 0; top>>shift > 0; shift += bits {
-		var next [1 << bits]int // where the next item with these bits goes
-		for i := range items {
-			m.spendLittle(i)
-			next[items[i].rev>>shift%(1<<bits)]++
-		}
-		before := 0
-		for i, n := range next {
-			next[i], before = before, before+n
-		}
-		for i := range items {
-			m.spendLittle(i)
-			at := &next[items[i].rev>>shift%(1<<bits)]
-			sorted[*at] = items[i]
-			*at++
-		}
-		items, sorted = sorted, items
-	}
-	return items
 }
 
 // Author is the number that this board's items of a principal carry, or 0 if it has none.

@@ -22,8 +22,8 @@ func (b *board) recount() {
 	for i, space := range b.schema.spaces {
 		b.counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
 	}
-	b.old, b.tombs, b.citing = newReplaced(), btree.Set[string]{}, btree.Set[string]{}
-	b.named, b.shared, b.idle = newReplaced(), nil, btree.Set[string]{}
+	b.tombs, b.citing = btree.Set[string]{}, btree.Set[string]{}
+	b.shared, b.idle = nil, btree.Set[string]{}
 	b.paths = btree.Map[string, uint64]{}
 	fileTable.on(b).scan(func(_ string, r *Record[*boardpb.File]) bool {
 		if f := r.newest(); !f.Deleted {
@@ -31,52 +31,92 @@ func (b *board) recount() {
 		}
 		return true
 	})
-	b.authors = newAuthors()
-	items := make([]datedItem, 0, entryTable.on(b).len()) // most keys hold one
-	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool {
-		k, space := r.newest(), b.space(key)
-		for _, e := range currentOf(space, k) {
-			items = append(items, datedItem{e.Rev, b.item(space, key, e)})
-		}
-		if k.newest().Deleted {
-			b.followTomb(key, nil, nil)
-		} else {
-			b.count(key, func(c *boardpb.NamespaceCounts) { c.Entries++ })
-		}
-		b.followVersions(key, nil, k)
-		b.followCites(nil, k)
-		return true
-	})
-	b.orderCurrent(items)
-	sparedTable.on(b).scan(func(_ string, r *Record[*boardpb.Entry]) bool { b.cite(r.newest(), true); return true })
-	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
-		b.cite(messageEntry(r.newest().Message), true)
-		return true
-	})
-	l := new(boardpb.Lease)
-	b.retried = 0
-	var followers []*boardpb.Lease // their groups count the items by themselves, so they come last
-	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
-		rec := r.newest()
-		rec.now.readLease(l)
-		b.retried += retriedStates(rec, l)
-		followStates(b, stateOf{ofLease, key}, nil, rec)
-		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
-		b.indexItem(l, rec.now)
-		b.followNeeds(key, nil, l)
-		b.followSentBack(key, nil, l.Retried)
-		b.followTomb(key, nil, nil)
-		if len(activeAfter(l)) > 0 {
-			followers = append(followers, CloneLease(l))
-		}
-		return true
-	})
-	for _, l := range followers {
-		b.followAfter(l.Key, nil, l.After)
-	}
+	var old, named replacedList
+	current := b.recountKeys(&old, &named)
+	var items order
+	var who authors
+	ordered := b.meter.aside(current.count, func(m *meter) { items, who = current.order(m) })
+	b.recountCites()
+	b.recountLeases(&old)
+	var oldOrder *btree.BTreeG[replaced]
+	oldOrdered := b.meter.aside(old.count, func(m *meter) { oldOrder = old.order(m) })
+	b.named = named.order(b.meter)
+	ordered()
+	oldOrdered()
+	b.current, b.authors, b.old = items, who, oldOrder
 	phaseTable.on(b).scan(func(id string, r *Record[*phaseRecord]) bool {
 		followStates(b, stateOf{ofPhase, id}, nil, r.newest())
 		return true
 	})
 	markTable.on(b).scan(func(ref string, _ *Record[*boardpb.Invalidation]) bool { b.followMark(ref); return true })
+}
+
+// recountKeys counts the keys, and collects their current and their replaced versions.
+func (b *board) recountKeys(old, named *replacedList) *currentItems {
+	current := &currentItems{keys: make([]keyItems, 0, entryTable.on(b).len())}
+	var peek leasePeek
+	lease := func(key string) *boardpb.Lease { return peek.of(b.packedLease(key)) }
+	hasLeases := leaseTable.on(b).len() > 0
+	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool {
+		k, space := r.newest(), b.space(key)
+		if k.newest().Deleted {
+			b.followTomb(key, nil, nil)
+		} else {
+			b.count(key, func(c *boardpb.NamespaceCounts) { c.Entries++ })
+			current.add(space, key, currentOf(space, k))
+		}
+		if k.HasAppended() || !b.setLike(key) {
+			return true
+		}
+		for i, v := range k.versions[:len(k.versions)-1] {
+			b.meter.spend(1)
+			list := old
+			if hasLeases && isNamed(k, key, v.Version, v.writtenFor(), lease) {
+				list = named
+			}
+			list.add(replaced{k.versions[i+1].Rev, v.Version, key})
+		}
+		return true
+	})
+	return current
+}
+
+func (b *board) recountCites() {
+	entryTable.on(b).scan(func(_ string, r *Record[*Key]) bool { b.followCites(nil, r.newest()); return true })
+	sparedTable.on(b).scan(func(_ string, r *Record[*boardpb.Entry]) bool { b.cite(r.newest(), true); return true })
+	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
+		b.cite(messageEntry(r.newest().Message), true)
+		return true
+	})
+}
+
+// recountLeases indexes the leases, and collects their earlier states.
+func (b *board) recountLeases(old *replacedList) {
+	var peek leasePeek
+	b.retried = 0
+	var followers []*packed // their groups count the items by themselves, so they come last
+	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
+		rec := r.newest()
+		l := peek.of(rec.now)
+		b.retried += retriedStates(rec, l)
+		for i := range rec.past.versions {
+			b.meter.spend(1)
+			old.add(replaced{rec.replacedAt(i), ofLease, key})
+		}
+		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
+		b.indexItem(l, rec.now)
+		b.followNeeds(key, nil, l)
+		b.followSentBack(key, nil, l.Retried)
+		if l.State == boardpb.LeaseState_LEASE_STATE_FREE {
+			b.followTomb(key, nil, nil)
+		}
+		if len(activeAfter(l)) > 0 {
+			followers = append(followers, rec.now)
+		}
+		return true
+	})
+	for _, p := range followers {
+		l := p.lease()
+		b.followAfter(l.Key, nil, l.After)
+	}
 }

@@ -1,0 +1,103 @@
+package state
+
+import "github.com/tidwall/btree"
+
+// A recount collects what belongs into the large orders of a board, sorts it, and builds each order from its beginning
+// to its end. That needs nothing else of the board, so it can run on another core.
+
+// asideFrom is how many records are worth a goroutine.
+const asideFrom = 4096
+
+// aside starts work on so many records, and returns a function that waits for its end. The work may share only
+// stored records with its caller. A job does it at once, because only the job's coroutine can be suspended.
+func (m *meter) aside(records int, work func(*meter)) (wait func()) {
+	if records < asideFrom || m.until != 0 {
+		work(m)
+		return func() {}
+	}
+	own, ended := new(meter), make(chan any, 1)
+	go func() {
+		defer func() { ended <- recover() }()
+		work(own)
+	}()
+	return func() {
+		if p := <-ended; p != nil {
+			panic(p) // the caller may turn it into a refusal
+		}
+		m.spent += own.spent
+	}
+}
+
+// currentItems collects what the keys of a board hold now.
+type currentItems struct {
+	keys  []keyItems
+	count int
+}
+
+type keyItems struct {
+	items []*packed
+	head  uint64
+	space int32
+}
+
+func (c *currentItems) add(space *Space, key string, items []*packed) {
+	k := keyItems{items: items, space: -1}
+	if space != nil {
+		k.head, k.space = space.Head(key), int32(space.Number)
+	}
+	c.keys, c.count = append(c.keys, k), c.count+len(items)
+}
+
+// order returns the items by rev, and their authors.
+func (c *currentItems) order(m *meter) (order, authors) {
+	type item struct {
+		stored      *packed
+		key, author uint32
+	}
+	all, who := make([]atRev[item], 0, c.count), newAuthors()
+	for i, k := range c.keys {
+		for _, e := range k.items {
+			m.spend(1)
+			all = append(all, atRev[item]{e.Rev, item{e, uint32(i), who.add(e.author())}})
+		}
+	}
+	var o order
+	for _, i := range byRev(all, m) {
+		m.spend(1)
+		k := &c.keys[i.value.key]
+		o.blockFor(i.rev).fill(i.value.stored, i.rev, k.head, k.space, i.value.author)
+	}
+	return o, who
+}
+
+// replacedList collects versions and states that gave way to newer ones. It grows by pieces, so that nothing is copied.
+type replacedList struct {
+	pieces []*[replacedPiece]replaced
+	count  int
+}
+
+const replacedPiece = 128
+
+func (l *replacedList) add(r replaced) {
+	if l.count%replacedPiece == 0 {
+		l.pieces = append(l.pieces, new([replacedPiece]replaced))
+	}
+	*l.at(l.count) = r
+	l.count++
+}
+
+func (l *replacedList) at(i int) *replaced { return &l.pieces[i/replacedPiece][i%replacedPiece] }
+
+func (l *replacedList) order(m *meter) *btree.BTreeG[replaced] {
+	places := make([]atRev[int], l.count)
+	for i := range places {
+		m.spendLittle(i)
+		places[i] = atRev[int]{l.at(i).by, i}
+	}
+	tree := newReplaced()
+	for _, place := range byRev(places, m) {
+		m.spend(1)
+		tree.Load(*l.at(place.value)) // it finds the place of one that is not the last of its rev
+	}
+	return tree
+}
