@@ -26,7 +26,7 @@
 //
 // The files: fsm.go fits step to raft, decode.go reads its entries, step.go has the stages of a command
 // on a board, cluster.go those of a command of the cluster, snapshot.go the snapshot's form, snapshotload.go loads one,
-// feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in
+// ahead.go prepares a replay's next entries, feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.
 package fsm

@@ -71,6 +71,7 @@ type FSM struct {
 	opts    Options
 	machine *machine
 	decoder decoder
+	ahead   lookahead
 	view    atomic.Pointer[state.View]
 	changed atomic.Pointer[chan struct{}]
 	pins    *pins // apart, and without a way to a View: the cleanup of each View holds them
@@ -111,9 +112,19 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
 	last := f.view.Load()
 	f.machine.alone, f.machine.traced = f.opts.Unheard != nil && f.opts.Unheard(), f.opts.Trace != nil
+	var ahead <-chan *preparedEntry
+	if f.machine.alone && !f.machine.traced && worthPreparing(logs) { // a leader has no idle core, and a trace keeps the commands
+		ahead = f.ahead.start(logs[1:])
+	}
 	for i, l := range logs {
 		planted.Point("apply-before")
-		answers[i] = f.apply(l)
+		if i > 0 && ahead != nil {
+			entry := <-ahead
+			answers[i] = f.apply(l, entry)
+			entry.release()
+		} else {
+			answers[i] = f.apply(l, nil)
+		}
 		planted.Point("apply-after")
 	}
 	if !f.broken.Load() {
@@ -125,7 +136,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	return answers
 }
 
-func (f *FSM) apply(l *raft.Log) *Applied {
+// apply takes an entry, with what was prepared of it or nil.
+func (f *FSM) apply(l *raft.Log, ahead *preparedEntry) *Applied {
 	if f.broken.Load() {
 		return &Applied{Voided: true}
 	}
@@ -139,7 +151,7 @@ func (f *FSM) apply(l *raft.Log) *Applied {
 	if l.Type != raft.LogCommand {
 		return &Applied{}
 	}
-	batch, err := f.decoder.decode(l.Data)
+	batch, err := f.decode(l, ahead)
 	defer f.forget()
 	if err != nil {
 		return f.fatal(fmt.Errorf("entry %d (term %d) is no batch of commands: %w", l.Index, l.Term, err))
@@ -154,7 +166,14 @@ func (f *FSM) apply(l *raft.Log) *Applied {
 		}
 		return &Applied{Voided: true}
 	}
-	return f.run(l, batch)
+	return f.run(l, batch, ahead)
+}
+
+func (f *FSM) decode(l *raft.Log, ahead *preparedEntry) (*boardpb.Batch, error) {
+	if ahead != nil && ahead.batch != nil {
+		return ahead.batch, nil
+	}
+	return f.decoder.decode(l.Data)
 }
 
 // forget lets the commands of the last entry go. Whoever traces them may keep them.
@@ -166,7 +185,7 @@ func (f *FSM) forget() {
 	f.decoder.release()
 }
 
-func (f *FSM) run(l *raft.Log, batch *boardpb.Batch) *Applied {
+func (f *FSM) run(l *raft.Log, batch *boardpb.Batch, ahead *preparedEntry) *Applied {
 	applied := &Applied{Results: make([]*boardpb.Result, len(batch.Commands))}
 	if planted.Error("state-alter") != nil { // as a broken memory would, for D1
 		x := f.machine.state.BeginTxn(state.ClusterBoard, nil)
@@ -178,7 +197,9 @@ func (f *FSM) run(l *raft.Log, batch *boardpb.Batch) *Applied {
 		if tick := c.GetTick(); tick != nil {
 			f.compare(tick)
 		}
+		f.machine.ahead = ahead.command(i)
 		r, err := f.machine.step(batch.Stamp, c)
+		f.machine.ahead = prepared{}
 		if err != nil {
 			return f.fatal(fmt.Errorf("entry %d, command %d: %w", l.Index, i, err))
 		}

@@ -25,6 +25,7 @@ type machine struct {
 	room  int      // deadlines that this entry may still look at beside those its commands name
 	scan  int      // and of items that a claim_next may be offered
 	steps board.Steps
+	ahead prepared // of the command that runs
 
 	alone  bool // nobody waits for what the commands answer
 	traced bool // but a trace shows it
@@ -281,11 +282,16 @@ func (m *machine) introduce(c *boardpb.Command, r *boardpb.Result) {
 
 // bodyHash is needed only where an identity will be remembered.
 func (m *machine) bodyHash(c *boardpb.Command) (hash [16]byte) {
-	if c.Seq > 0 || c.IdempotencyKey != "" {
+	switch {
+	case m.ahead.command == c:
+		return m.ahead.hash
+	case hasIdentity(c):
 		return m.state.BodyHash(c)
 	}
 	return hash
 }
+
+func hasIdentity(c *boardpb.Command) bool { return c.Seq > 0 || c.IdempotencyKey != "" }
 
 // identify answers what was answered before. The answer may have come with a board from a file, and
 // then it need not go with the command.
@@ -308,8 +314,10 @@ func recovered(x *state.Txn, r **boardpb.Result) {
 func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	m.rest = nil
 	defer recovered(x, &r)
-	if r := board.Check(c); r != nil {
-		return r
+	if m.ahead.command != c || !m.ahead.passed {
+		if r := board.Check(c); r != nil {
+			return r
+		}
 	}
 	// These stages change nothing, and the first one that objects gives the answer.
 	if r = cmp.Or(board.Offered(x), board.Permit(c), board.Open(x), board.Outdated(x)); r == nil {

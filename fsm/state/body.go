@@ -6,8 +6,15 @@ import (
 
 // BodyHash is the identity of a command's body: operation and board, nothing of its
 // envelope. It decides whether a repeat under one identity is the same request.
-func (s *State) BodyHash(c *boardpb.Command) [16]byte {
-	e := &s.enc
+func (s *State) BodyHash(c *boardpb.Command) [16]byte { return s.enc.bodyHash(c) }
+
+// BodyHasher computes BodyHash on a goroutine that has no state. The zero value is ready.
+type BodyHasher struct{ enc encoder }
+
+// Hash is State.BodyHash.
+func (h *BodyHasher) Hash(c *boardpb.Command) [16]byte { return h.enc.bodyHash(c) }
+
+func (e *encoder) bodyHash(c *boardpb.Command) [16]byte {
 	e.start('B', c.Board)
 	if !e.body(c) {
 		e.anyBody(c)

@@ -1,0 +1,97 @@
+package fsm
+
+import (
+	"github.com/hashicorp/raft"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A node that replays its log, or catches up, gets many entries at once and has an idle core. Decoding a command,
+// checking its form and hashing its body need no state, so a second goroutine does that ahead of the one that applies.
+
+const (
+	aheadEntries = 4        // a follower that keeps up gets fewer at once
+	aheadBytes   = 16 << 10 // less is done before the second goroutine runs
+)
+
+// prepared is what is known of a command before its turn. The zero value knows nothing.
+type prepared struct {
+	command *boardpb.Command
+	hash    [16]byte // of its body, if it has an identity
+	passed  bool     // board.Check
+}
+
+// preparedEntry is an entry that was decoded ahead.
+type preparedEntry struct {
+	decoder  decoder
+	batch    *boardpb.Batch // nil: the goroutine that applies decodes the entry, and reports what is wrong with it
+	commands []prepared
+}
+
+// lookahead prepares the entries of one ApplyBatch in order.
+type lookahead struct {
+	entries []*preparedEntry
+	hasher  state.BodyHasher
+}
+
+func worthPreparing(logs []*raft.Log) bool {
+	bytes := 0
+	for _, l := range logs {
+		bytes += len(l.Data)
+	}
+	return len(logs) >= aheadEntries && bytes >= aheadBytes
+}
+
+// start sends one prepared entry for each log entry. The caller must receive and release them all.
+func (a *lookahead) start(logs []*raft.Log) <-chan *preparedEntry {
+	for len(a.entries) < len(logs) {
+		a.entries = append(a.entries, new(preparedEntry))
+	}
+	ready := make(chan *preparedEntry, len(logs))
+	go func() {
+		for i, l := range logs {
+			if l.Type == raft.LogCommand {
+				a.entries[i].prepare(l.Data, &a.hasher)
+			}
+			ready <- a.entries[i]
+		}
+	}()
+	return ready
+}
+
+func (e *preparedEntry) prepare(data []byte, hasher *state.BodyHasher) {
+	defer func() { _ = recover() }() // the command that panics stays unprepared, and panics again where that is a refusal
+	batch, err := e.decoder.decode(data)
+	if err != nil {
+		return
+	}
+	e.batch = batch
+	for _, c := range batch.Commands {
+		var p prepared
+		if c.Op != nil && c.Board != state.ClusterBoard {
+			p.command, p.passed = c, board.Check(c) == nil
+			if hasIdentity(c) {
+				p.hash = hasher.Hash(c)
+			}
+		}
+		e.commands = append(e.commands, p)
+	}
+}
+
+// command is what is known of the entry's command at a position. The entry may be nil.
+func (e *preparedEntry) command(i int) prepared {
+	if e == nil || i >= len(e.commands) {
+		return prepared{}
+	}
+	return e.commands[i]
+}
+
+func (e *preparedEntry) release() {
+	e.decoder.release()
+	clear(e.commands)
+	if e.batch, e.commands = nil, e.commands[:0]; cap(e.commands) > slotsKept {
+		e.commands = nil
+	}
+}
