@@ -160,7 +160,7 @@ func Bootstrap(nodeID string, s Stores, in Intent) error {
 
 // halfBootstrapped recognises a BootstrapCluster that stored its term and not its entry.
 func halfBootstrapped(s Stores) (bool, error) {
-	term, err := s.Stable.GetUint64([]byte("CurrentTerm"))
+	term, err := s.Stable.GetUint64([]byte(keyCurrentTerm))
 	if err != nil && err.Error() != notFound {
 		return false, err
 	}

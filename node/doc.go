@@ -43,6 +43,8 @@
 //	space.go       P16       a volume with little space
 //	snapsend.go    P22       a snapshot that cannot be sent
 //	storage.go     P19, P20  the bolt files and their options
+//	snapahead.go   P21       the newest snapshot is checked while the log is
+//	skim.go        raft's pass over the log at the start reads no commands
 //	logstore.go    P31       the two ways to keep the log; convert.go: from one to the other
 //	boltsize.go    a bolt file that was cut short or damaged: bbolt would end in SIGBUS or a panic
 //	bootstrap.go   P26       intent and first entry

@@ -101,6 +101,7 @@ type guardedLog struct {
 	proved atomic.Pointer[string] // the snapshot that was last read whole, as far as this process did
 	bytes  atomic.Uint64          // of entries that were written, or are read before raft runs; see snapshotLoop
 	opened func() bool            // raft runs; nil: it never does
+	scan   startScan
 }
 
 // entryBytes is what an entry counts for beside its data.
@@ -135,9 +136,18 @@ func (g *guardedLog) LastIndex() (index uint64, err error) {
 }
 
 func (g *guardedLog) GetLog(index uint64, log *raft.Log) error {
-	err := g.s.call("read log entry "+strconv.FormatUint(index, 10), 0, func() error { return g.inner.GetLog(index, log) })
-	if err == nil && g.opened != nil && !g.opened() { // raft looks through all that its snapshot lacks
-		g.count(log)
+	starting, dataBytes := g.opened != nil && !g.opened(), 0
+	err := g.s.call("read log entry "+strconv.FormatUint(index, 10), 0, func() (err error) {
+		if starting && g.scan.takes(index) {
+			dataBytes, err = g.scan.log.Skim(index, log)
+			return err
+		}
+		err = g.inner.GetLog(index, log)
+		dataBytes = len(log.Data)
+		return err
+	})
+	if err == nil && starting { // raft looks through all that its snapshot lacks
+		g.bytes.Add(uint64(dataBytes) + entryBytes)
 	}
 	return err
 }
@@ -214,12 +224,13 @@ func (g *guardedLog) cutLimit() uint64 {
 	return limit
 }
 
-// The keys raft uses for its vote, ours, and the text raft compares for "no such key".
+// The keys raft uses for its term and its vote, ours, and the text raft compares for "no such key".
 const (
-	keyVoteTerm = "LastVoteTerm"
-	keyVoteCand = "LastVoteCand"
-	keyVote     = "Vote"
-	notFound    = "not found"
+	keyCurrentTerm = "CurrentTerm"
+	keyVoteTerm    = "LastVoteTerm"
+	keyVoteCand    = "LastVoteCand"
+	keyVote        = "Vote"
+	notFound       = "not found"
 )
 
 var errNotFound = errors.New(notFound)

@@ -186,7 +186,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.transport.raftLog, n.transport.offerWait = raftlog.New(n.log.Named("raft"), n.nameOf), cfg.Timing.Election
 	n.fence, n.asks = newRounds(n, n.fenceRound), newRounds(n, n.askLeader)
 	n.fsm = fsm.New(fsm.Options{Trace: cfg.Trace, Served: cfg.Served, Fatal: n.fail,
-		Unheard:  func() bool { return n.proposer.awaited.Load() == 0 },
+		Unheard:  func() bool { return n.restores.replaying || n.proposer.awaited.Load() == 0 },
 		Diverged: func(index uint64, _, _ [16]byte) { n.suspect(index) }})
 	n.restores, n.transfer.n = &watchedFSM{FSM: n.fsm, n: n, took: -1}, n
 	n.marker.n, n.history.n, n.transport.intercept = n, n, n.history.intercept
@@ -234,6 +234,10 @@ func (n *Node) startRaft() (err error) {
 	config := raftConfig(n.cfg)
 	config.Logger = n.transport.raftLog
 	n.cachedLog = raftLog(n.stores.Log)
+	n.restores.noteStoredTerm(n.stores.Stable)
+	if err := n.cuts.scan.expect(n.cuts.inner, n.startIndex); err != nil {
+		return storeError(n.stores.Where, err)
+	}
 	n.raft, err = raft.NewRaft(config, n.restores, n.cachedLog, n.stores.Stable, n.stores.Snapshots, n.transport)
 	if err != nil {
 		return storeError(n.stores.Where, fmt.Errorf("start raft: %w", err))

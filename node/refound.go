@@ -106,7 +106,7 @@ func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(content.Persist(sink), stores.Stable.SetUint64([]byte("CurrentTerm"), term)); err != nil {
+	if err := errors.Join(content.Persist(sink), stores.Stable.SetUint64([]byte(keyCurrentTerm), term)); err != nil {
 		return err
 	}
 	_, written, err := snapshots.Open(sink.ID())

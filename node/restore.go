@@ -25,6 +25,9 @@ type watchedFSM struct {
 	n   *Node
 	end atomic.Pointer[snapshotEnd] // of the newest restore
 
+	storedTerm uint64 // at the start; this process leads, and so proposes, only in later terms
+	replaying  bool   // no entry that is being applied is of a later term, so nobody here waits for its answer
+
 	mu       sync.Mutex
 	installs []install     // the newest loopRestores of a snapshot the log contradicts
 	took     time.Duration // of the newest restore; -1: none
@@ -40,12 +43,20 @@ type install struct {
 	index uint64        // of the snapshot
 }
 
+// noteStoredTerm comes before raft starts. Raft reads the term too, and reports it if that fails.
+func (w *watchedFSM) noteStoredTerm(stable raft.StableStore) {
+	if term, err := stable.GetUint64([]byte(keyCurrentTerm)); err == nil {
+		w.storedTerm = term
+	}
+}
+
 // ApplyBatch moves the commit mark before raft answers anybody, and tells how long it took, if anybody wants to know.
 func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 	if !w.n.marker.admit(logs) {
 		return make([]any, len(logs))
 	}
 	defer w.n.marker.advance()
+	w.replaying = len(logs) > 0 && logs[len(logs)-1].Term <= w.storedTerm
 	if w.n.cfg.Applied == nil {
 		return w.FSM.ApplyBatch(logs)
 	}

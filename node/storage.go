@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -76,25 +77,40 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	if err != nil {
 		return Stores{}, err
 	}
+	var snaps *aheadSnapshots
+	var snapsErr error
+	var beside sync.WaitGroup
+	beside.Go(func() { snaps, snapsErr = openSnapshots(base, logger) })
 	logs, err := openLog(d, id.LogStore, logFile, id.HasState)
+	beside.Wait()
 	if err != nil {
+		if snapsErr == nil {
+			err = errors.Join(err, snaps.Close())
+		}
 		return Stores{}, errors.Join(err, stable.Close())
 	}
-	closeBoth := func() error { return errors.Join(logs.Close(), stable.Close()) }
-	if err := dropUnfinished(filepath.Join(base, "snapshots")); err != nil {
-		return Stores{}, errors.Join(storeError(d.path, err), closeBoth())
+	if snapsErr != nil {
+		return Stores{}, errors.Join(storeError(d.path, snapsErr), logs.Close(), stable.Close())
 	}
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(base, snapshotsKept, logger)
-	if err != nil {
-		return Stores{}, errors.Join(storeError(d.path, err), closeBoth())
-	}
+	closeAll := func() error { return errors.Join(logs.Close(), stable.Close(), snaps.Close()) }
 	if err := errors.Join(syncDir(base), syncDir(d.path), d.markState()); err != nil {
-		return Stores{}, errors.Join(err, closeBoth())
+		return Stores{}, errors.Join(err, closeAll())
 	}
 	mark := &markFile{path: filepath.Join(base, markFileName)}
 	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Mark: mark,
-		Close: func() error { return errors.Join(closeBoth(), mark.Close()) },
+		Close: func() error { return errors.Join(closeAll(), mark.Close()) },
 		Free:  func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
+}
+
+func openSnapshots(base string, logger hclog.Logger) (*aheadSnapshots, error) {
+	if err := dropUnfinished(filepath.Join(base, "snapshots")); err != nil {
+		return nil, err
+	}
+	store, err := raft.NewFileSnapshotStoreWithLogger(base, snapshotsKept, logger)
+	if err != nil {
+		return nil, err
+	}
+	return openAhead(store), nil
 }
 
 // dropUnfinished removes snapshots that a process was writing when it ended. The library passes them over

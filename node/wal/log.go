@@ -64,25 +64,46 @@ func (l *Log) closed() error {
 // GetLog reads an entry; raft.ErrLogNotFound says that there is none, and ErrDamaged that it
 // is not what was stored. The entry's bytes are the caller's.
 func (l *Log) GetLog(index uint64, e *raft.Log) error {
+	_, err := l.read(index, e, false)
+	return err
+}
+
+// Skim is GetLog, but it leaves out the data and extensions of a command, and so does not check them. It returns the
+// size of the data.
+func (l *Log) Skim(index uint64, e *raft.Log) (dataBytes int, err error) {
+	if dataBytes, err = l.read(index, e, true); err == nil && e.Type != raft.LogCommand {
+		return l.read(index, e, false)
+	}
+	return dataBytes, err
+}
+
+func (l *Log) read(index uint64, e *raft.Log, headOnly bool) (dataBytes int, err error) {
 	l.mu.RLock()
 	s, p := l.index.find(index)
 	if s == nil {
 		defer l.mu.RUnlock()
-		return cmp.Or(l.closed(), raft.ErrLogNotFound)
+		return 0, cmp.Or(l.closed(), raft.ErrLogNotFound)
 	}
 	s.use.RLock() // before mu is let go: a segment is closed only when it was taken out of the index
 	l.mu.RUnlock()
 	defer s.use.RUnlock()
+	check := readFrame
+	if headOnly {
+		p.size, check = headSize, readHead
+	}
 	raw := make([]byte, p.size)
 	if _, err := s.file.ReadAt(raw, int64(p.at)); err != nil {
-		return fmt.Errorf("read log entry %d: %w", index, err)
+		return 0, fmt.Errorf("read log entry %d: %w", index, err)
 	}
-	f, ok := readFrame(raw, l.salt, int64(p.at))
+	f, ok := check(raw, l.salt, int64(p.at))
 	if !ok || f.kind != entryKind || f.index != index {
-		return fmt.Errorf("log entry %d at byte %d of %s is not as it was stored: %w", index, p.at, segmentName(s.number), ErrDamaged)
+		return 0, fmt.Errorf("log entry %d at byte %d of %s is not as it was stored: %w", index, p.at, segmentName(s.number), ErrDamaged)
+	}
+	if dataBytes = int(f.data); headOnly {
+		f.data, f.ext = 0, 0
 	}
 	f.entry(raw, e)
-	return nil
+	return dataBytes, nil
 }
 
 // StoreLog is StoreLogs with one entry.
