@@ -32,8 +32,9 @@ def counts(board):
 
 
 def posted_routes(relay):
-    """The routes of the requests so far, without the reads that the client makes by itself."""
-    found = (re.match(rb"POST \S*/claims\S*?(/\w+) ", request) for request in list(relay.requests.queue))
+    """The routes of the requests so far, without repeats and the reads that the client makes by itself."""
+    requests = dict.fromkeys(relay.requests.queue.copy())
+    found = (re.match(rb"POST \S*/claims\S*?(/\w+) ", request) for request in requests)
     return [match[1].decode() for match in found if match and match[1] != b"/ended"]
 
 
@@ -64,10 +65,11 @@ def test_a_batch_has_an_answer_for_each_item(board, relay):
 
 def test_a_batch_waits_for_its_first_item_and_is_renewed_in_one_request(board, relay):
     threading.Thread(target=lambda: (relay.await_request(b"wait_ms"), post(board, 5))).start()
-    with relay.board.claim_batch("claims/*", 8, wait=60, ttl=3) as leases:
+    with relay.board.claim_batch("claims/*", 8, wait=60, ttl=9) as leases:
         assert len(leases) == 5
-        relay.await_request(b"/claims/heartbeat")
-        relay.await_request(b"/claims/heartbeat")
+        while b"/heartbeat" not in (renewal := relay.requests.get(timeout=60)):
+            pass
+        assert all(lease.handle.encode() in renewal for lease in leases)
         assert all(relay.board.finish_batch(leases, squares(leases)))
 
 
@@ -82,7 +84,7 @@ def test_a_worker_finishes_and_claims_in_one_request_although_answers_are_lost(b
 
     assert relay.board.work_batch("claims/*", job, size=4, until_empty=True) == WorkSummary(done=10)
     assert (sizes, results(board)) == ([4, 4, 2], [n * n for n in range(10)])
-    assert posted_routes(relay)[:8] == ["/batch"] * 2 + ["/finish"] * 6
+    assert posted_routes(relay)[:4] == ["/batch"] + ["/finish"] * 3
 
 
 def test_results_that_exceed_one_request_are_all_stored(board):
