@@ -132,7 +132,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "limit each caller to this many calls a second on this node (default: no limit)")
 	fs.BoolVar(&cfg.KeepMajority, "keep-majority", false, "on SIGTERM, go on serving for as long as the cluster needs this node for its majority")
 	fs.DurationVar(&cfg.DrainDelay, "drain-delay", 0, "on SIGTERM, report not ready for this long before handing over")
-	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "start an election after this long without hearing from the leader")
+	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "replace a leader that is silent for about this long")
 	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "start a new election if one has no winner after this long")
 	fs.DurationVar(&cfg.Timing.Lease, "leader-lease-timeout", cfg.Timing.Lease, "stop leading after this long without contact to a majority")
 	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "take a snapshot after at least this many log entries; a large state waits for more")
