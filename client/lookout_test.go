@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,4 +120,50 @@ func TestTheClientStaysWithALeaderThatIsOnlySlow(t *testing.T) {
 		ok(t, "post", res, err)
 		disk.Break(nodetest.Fault{})
 	})
+}
+
+// Callers with short deadlines give each node up before the election is over, and rest between their tries.
+func TestImpatientCallersFindTheSuccessorAsSoon(t *testing.T) {
+	const ms = time.Millisecond
+	for name, test := range map[string]struct {
+		killed  bool
+		longest time.Duration
+	}{"it stops": {longest: 700 * ms}, "it is killed": {killed: true, longest: 450 * ms}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := clustertest.Start(t, clustertest.Options{})
+				ctx, leader := background(t), cluster.Leader()
+				var loops []*client.Loop
+				for i := range 4 {
+					loops = append(loops, openLoop(t, dial(t, cluster, fmt.Sprint("w", i), cluster.Addrs()...), client.LoopOptions{}))
+				}
+				time.Sleep(time.Second)
+				var callers sync.WaitGroup
+				began, gaps := time.Now(), make([]time.Duration, 16)
+				if test.killed {
+					callers.Go(func() { cluster.Kill(leader) })
+					synctest.Wait()
+				} else {
+					cluster.Net.Hold(cluster.Members[leader].Host)
+					defer cluster.Net.Release(cluster.Members[leader].Host, 0, 0)
+				}
+				for i := range gaps {
+					callers.Go(func() {
+						for done := false; !done && time.Since(began) < 10*time.Second; time.Sleep(ms) {
+							try, cancel := context.WithTimeout(ctx, 500*ms-time.Duration(i)*25*ms)
+							_, err := loops[i%len(loops)].Post(try, fmt.Sprintf("claims/%d-%d", i, gaps[i]), []byte("{}"))
+							cancel()
+							done, gaps[i] = err == nil, time.Since(began)
+						}
+					})
+				}
+				callers.Wait()
+				slices.Sort(gaps)
+				t.Log(gaps)
+				if gaps[len(gaps)-1] > test.longest {
+					t.Errorf("a caller waited for longer than %v", test.longest)
+				}
+			})
+		})
+	}
 }
