@@ -123,6 +123,11 @@ func TestAnyCommandThatDecodesIsAnswered(t *testing.T) {
 			if r.Outcome != boardpb.Outcome_OUTCOME_OK && r.Message == "" {
 				t.Fatalf("%v: %v without a word", c, r)
 			}
+			for i := range min(len(c.GetWorkBatch().GetSteps()), len(r.Results)) {
+				if one := r.Results[i]; one.Code == boardpb.Code_CODE_INTERNAL || one.Outcome != boardpb.Outcome_OUTCOME_OK && one.Message == "" {
+					t.Fatalf("%v: step %d was answered %v", c, i, one)
+				}
+			}
 			if f.View().Digest() != g.View().Digest() {
 				t.Fatalf("%v: two machines differ", c)
 			}
@@ -136,6 +141,10 @@ func TestAnyCommandThatDecodesIsAnswered(t *testing.T) {
 			now += rapid.SampledFrom([]int64{0, 1, 5_000, 100_000, 4_000_000}).Draw(t, "time")
 			c := &boardpb.Command{}
 			anything(t, c.ProtoReflect(), 4)
+			if rapid.IntRange(0, 9).Draw(t, "batch") == 0 { // it holds four operations, so it comes more often
+				c.Op = &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{}}
+				anything(t, c.GetWorkBatch().ProtoReflect(), 3)
+			}
 			if c.Op == nil || c.GetLevel().GetLevel() > MaxLevel { // both stop the node
 				continue
 			}

@@ -51,7 +51,7 @@ func TestEntriesAreDecodedAsProtobufDecodesThem(t *testing.T) {
 func TestACommandAsTheLeaderWritesItIsReadByHand(t *testing.T) {
 	named := on("w1", "", 0, appendOf("facts/a", "1"))
 	named.IdempotencyKey, named.CallId = "once", "call-1"
-	for _, c := range []*boardpb.Command{on("w1", "l-1", 7, setOf("results/w1/a", "1", 3)), on("w1", "l-1", 8, appendOf("facts/a", "1")), named, completeAndNext()} {
+	for _, c := range []*boardpb.Command{on("w1", "l-1", 7, setOf("results/w1/a", "1", 3)), on("w1", "l-1", 8, appendOf("facts/a", "1")), named, completeAndNext(), everyStep()} {
 		c.Incarnation = "b-1"
 		one, err := proto.Marshal(c)
 		if err != nil {
@@ -73,10 +73,17 @@ func completeAndNext() *boardpb.Command {
 		Result: []byte("1"), ResultsKey: "results/w1/a", Next: &boardpb.ClaimNext{Pattern: "claims/*", DurationMs: new(int64(5000))}}}})
 }
 
+func everyStep() *boardpb.Command {
+	limited := &boardpb.ClaimNext{Pattern: "claims/*", MaxAttempts: 3, TimeLimitMs: 9}
+	return on("w1", "l-1", 10, batchOf(stepOf("l-2", completeAndNext().GetComplete()), stepOf("", limited), &boardpb.WorkStep{},
+		stepOf("l-2", &boardpb.Complete{Key: "claims/b", Result: []byte("1"), Cites: []string{"facts/a@1"}}),
+		stepOf("", &boardpb.Fail{Key: "claims/c", Park: true}), stepOf("l-3", &boardpb.Release{Key: "claims/d"})))
+}
+
 func FuzzDecode(f *testing.F) {
 	c := on("w1", "l-1", 7, setOf("results/w1/a", `{"a":1}`, 3))
 	c.GetSet().Source, c.GetSet().Summary = "a source", "a summary"
-	seeds := [][]*boardpb.Command{{c, c}, {completeAndNext()}, {on("w1", "l-1", 8, appendOf("facts/a", "1")), c}, {on("w2", "l-2", 1, claimOf("claims/a", 10))}}
+	seeds := [][]*boardpb.Command{{c, c}, {completeAndNext()}, {everyStep(), everyStep()}, {on("w1", "l-1", 8, appendOf("facts/a", "1")), c}, {on("w2", "l-2", 1, claimOf("claims/a", 10))}}
 	for _, commands := range seeds {
 		data, err := proto.Marshal(&boardpb.Batch{Format: Format, Stamp: &boardpb.Stamp{TMs: 5, Term: 2}, Commands: commands})
 		if err != nil {

@@ -73,6 +73,12 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 func grantOf(key string, generation uint64) string { return fmt.Sprint(key, "#", generation) }
 
 func (w *queueWalk) noteAnswer(c *boardpb.Command, got *boardpb.Result) {
+	if c.GetWorkBatch() != nil {
+		for _, one := range got.Results {
+			w.noteAnswer(nil, one)
+		}
+		return
+	}
 	for _, one := range append([]*boardpb.Result{got}, got.Results...) {
 		if one.Outcome == boardpb.Outcome_OUTCOME_OK && one.DurationMs > 0 {
 			w.granted[grantOf(one.Key, one.Generation)] = true

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
 	boardpb "raftboard/fsm/pb"
+
 	"raftboard/fsm/state"
 )
 
@@ -116,7 +118,7 @@ func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkQueue(t, seed, riseAt, seen, map[string]string{}) })
 	}
 	for _, what := range []string{"ready", "blocked", "delayed", "parked", "done", "stuck", "removed", "granted", "nothing",
-		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", boardpb.FieldMemoryBudget, "list"} {
+		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", boardpb.FieldMemoryBudget, "list", "batch"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -202,6 +204,8 @@ func (w *queueWalk) step() {
 		w.claimNext()
 	case n < 18:
 		w.claimOrWait()
+	case n < 20 && w.board().AtLevel(state.Level3):
+		w.workInBatch()
 	case n < 28:
 		w.work()
 	case n < 34:
@@ -322,6 +326,26 @@ func (w *queueWalk) work() {
 	default:
 		w.under(loop, "delete %s gen=%d", key, gen)
 	}
+}
+
+// workInBatch ends some of the leases of one principal, and claims for its loops.
+func (w *queueWalk) workInBatch() {
+	loop := w.anyLoop()
+	var steps []*boardpb.WorkStep
+	for range 1 + w.dice.IntN(4) {
+		next := &boardpb.ClaimNext{Pattern: w.pattern(), DurationMs: new(int64(9000))}
+		l := w.board().Lease(w.keyThatIs("held"))
+		if l.GetState() != boardpb.LeaseState_LEASE_STATE_HELD {
+			steps = append(steps, stepOf("", next))
+			continue
+		}
+		steps = append(steps, stepOf(l.Loop, pick[proto.Message](w, next,
+			&boardpb.Complete{Key: l.Key, Generation: l.Generation, Result: []byte(w.value()), Next: pick(w, next, nil)},
+			&boardpb.Fail{Key: l.Key, Generation: l.Generation, Park: w.dice.IntN(3) == 0},
+			&boardpb.Release{Key: l.Key, Generation: l.Generation})))
+	}
+	w.seen["batch"]++
+	w.sendUnder(loop, batchOf(steps...))
 }
 
 // writeLate stores partial work for a claim that may have ended, or for a lock that it has just given back.

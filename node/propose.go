@@ -82,7 +82,7 @@ func (n *Node) Enqueue(cmd *boardpb.Command, deadline time.Time, asker Asker) (E
 	if err != nil {
 		return Enqueued{}, nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
 	}
-	p := &proposal{data: data, deadline: deadline, asker: asker}
+	p := &proposal{data: data, steps: len(cmd.GetWorkBatch().GetSteps()), deadline: deadline, asker: asker}
 	if err := n.queue.push(p, false); err != nil {
 		return Enqueued{}, nil, err
 	}
@@ -140,7 +140,7 @@ func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*b
 		return nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
 	}
 	p := newProposal(ctx, data)
-	p.raisesLevel = cmd.GetLevel() != nil
+	p.raisesLevel, p.steps = cmd.GetLevel() != nil, len(cmd.GetWorkBatch().GetSteps())
 	if err := n.queue.push(p, ahead); err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ const (
 	maxQueued      = 8192
 	maxQueuedBytes = 32 << 20
 	maxBatchBytes  = 512 << 10
+	leastStepBytes = 64                    // that a step of a work batch counts: about what it takes as a command
 	maxInFlight    = 3                     // batches that wait for their majority
 	lastWord       = 20 * time.Millisecond // before its deadline a command is not proposed any more
 )
@@ -20,6 +21,7 @@ const (
 // proposal is one command between its caller and the log. The queue's lock guards its state.
 type proposal struct {
 	data     []byte // the command, encoded, with its entropy
+	steps    int    // of a work batch
 	deadline time.Time
 	asker    Asker       // who is told the answer; nil: the channel
 	answer   chan answer // one, buffered: nobody waits for a caller
@@ -27,6 +29,10 @@ type proposal struct {
 
 	raisesLevel bool // its entry needs fsm.LevelFormat
 }
+
+// size is what the command counts against the bounds. Short steps count more than their bytes, because an entry full of
+// them would take far longer to apply than any other.
+func (p *proposal) size() int { return max(len(p.data), p.steps*leastStepBytes) }
 
 // tell answers one caller; wake must follow, once after several.
 func (p *proposal) tell(a answer) {
@@ -101,7 +107,7 @@ func (q *queue) push(p *proposal, ahead bool) error {
 	switch {
 	case q.closed != nil:
 		return q.closed
-	case q.live >= maxQueued || q.bytes+len(p.data) > maxQueuedBytes:
+	case q.live >= maxQueued || q.bytes+p.size() > maxQueuedBytes:
 		return &NotDone{Why: "too many commands wait at the leader", RetryAfter: 200 * time.Millisecond}
 	}
 	if ahead {
@@ -110,7 +116,7 @@ func (q *queue) push(p *proposal, ahead bool) error {
 		q.items = append(q.items, p)
 	}
 	q.live++
-	q.bytes += len(p.data)
+	q.bytes += p.size()
 	return nil
 }
 
@@ -126,7 +132,7 @@ func (q *queue) withdraw(p *proposal) bool {
 	}
 	p.state = withdrawn
 	q.live--
-	q.bytes -= len(p.data)
+	q.bytes -= p.size()
 	p.data = nil
 	if len(q.items) > 2*maxQueued { // withdrawn ones go when a batch forms, or here
 		q.compact()
@@ -158,12 +164,12 @@ func (q *queue) take(now time.Time) (batch, late []*proposal) {
 			continue
 		}
 		expired := !p.deadline.IsZero() && p.deadline.Sub(now) < lastWord
-		if !expired && len(batch) > 0 && size+len(p.data) > maxBatchBytes {
+		if !expired && len(batch) > 0 && size+p.size() > maxBatchBytes {
 			break
 		}
 		n++
 		q.live--
-		q.bytes -= len(p.data)
+		q.bytes -= p.size()
 		if expired {
 			p.state = withdrawn
 			late = append(late, p)
@@ -171,7 +177,7 @@ func (q *queue) take(now time.Time) (batch, late []*proposal) {
 		}
 		p.state = taken
 		batch = append(batch, p)
-		size += len(p.data)
+		size += p.size()
 	}
 	clear(q.items[:n])
 	if q.items = q.items[n:]; len(q.items) == 0 {
@@ -191,7 +197,7 @@ func (q *queue) putBack(batch []*proposal) {
 			p.state = queued
 			kept = append(kept, p)
 			q.live++
-			q.bytes += len(p.data)
+			q.bytes += p.size()
 		}
 	}
 	q.items = append(kept, q.items...)

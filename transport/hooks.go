@@ -13,7 +13,8 @@ import (
 // Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for
 // each call and before the call goes anywhere else, so every node needs the same ones. Nil is none,
 // and costs nothing. A hook must return when its context ends, after one second, and may run many
-// times at once. What it is given it must not change.
+// times at once. What it is given it must not change. It gets each step of a work batch as if that were a
+// command of its own.
 type Hooks struct {
 	// BeforeWrite is asked about every command that stores or deletes what its author says, before it
 	// is proposed. It answers why the command must not be done, in words for its author, or "". An

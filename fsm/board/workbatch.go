@@ -2,12 +2,14 @@ package board
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 // constant: the operation work_batch. Its descriptor decides what concerns all steps. Package fsm then runs them,
@@ -19,7 +21,8 @@ var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role:
 		case n == 0:
 			return bad("steps", "a work batch has at least one step")
 		case n > boardpb.MaxWorkSteps:
-			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_TXN, Field: "steps", Got: uint64(n), Limit: boardpb.MaxWorkSteps}
+			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_TXN, Field: "steps", Got: uint64(n), Limit: boardpb.MaxWorkSteps,
+				Message: fmt.Sprintf("a work batch has at most %d steps, not %d", boardpb.MaxWorkSteps, n), Hint: "send several batches"}
 		}
 		return nil
 	},
@@ -219,7 +222,9 @@ func itemBytes(r *boardpb.Result) int {
 
 // Remember keeps the answers of all steps under the batch's identity, and ends the batch. r is its own answer.
 func (s *Steps) Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
-	remember(x, r, hash, s.kept)
+	if !planted.Bug("M60") {
+		remember(x, r, hash, s.kept)
+	}
 	*s = Steps{kept: s.kept, summary: boardpb.Kept{Numbers: s.summary.Numbers}} // the log entry may go
 }
 

@@ -51,3 +51,19 @@ func TestBodiesWrittenByHandAreThoseOfAnyOperation(t *testing.T) {
 		t.Errorf("%d bodies were written by hand", byHand)
 	}
 }
+
+func TestEachKindOfStepIsHashedByHandAsByReflection(t *testing.T) {
+	n, batch := 0, &boardpb.WorkBatch{Steps: []*boardpb.WorkStep{{}}}
+	arms := batch.Steps[0].ProtoReflect().Descriptor().Oneofs().ByName("op").Fields()
+	for i := range arms.Len() {
+		empty, full := &boardpb.WorkStep{}, &boardpb.WorkStep{Loop: "l-1"}
+		empty.ProtoReflect().Mutable(arms.Get(i))
+		fill(full.ProtoReflect().Mutable(arms.Get(i)).Message(), &n)
+		batch.Steps = append(batch.Steps, empty, full)
+	}
+	c := &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: batch}}
+	var hand, reflected encoder
+	if reflected.anyBody(c); !hand.body(c) || !bytes.Equal(hand.b, reflected.b) {
+		t.Errorf("got %x, want %x", hand.b, reflected.b)
+	}
+}

@@ -73,19 +73,41 @@ func (c *calls) know(m proto.Message, oneof protoreflect.Name, arm func(proto.Me
 }
 
 func (c *calls) answered(face Face, arm any, code boardpb.Code, took time.Duration) {
+	if s := c.count(face, arm, code); s != nil {
+		s.took.Observe(took.Seconds())
+	}
+}
+
+// armOf is the arm of a command that does what a step does.
+func armOf(step *boardpb.WorkStep) any {
+	switch step.GetOp().(type) {
+	case *boardpb.WorkStep_Complete:
+		return (*boardpb.Command_Complete)(nil)
+	case *boardpb.WorkStep_Fail:
+		return (*boardpb.Command_Fail)(nil)
+	case *boardpb.WorkStep_Release:
+		return (*boardpb.Command_Release)(nil)
+	case *boardpb.WorkStep_ClaimNext:
+		return (*boardpb.Command_ClaimNext)(nil)
+	}
+	return nil
+}
+
+// count counts a call or a step of a work batch, and returns the series of its kind.
+func (c *calls) count(face Face, arm any, code boardpb.Code) *series {
 	s := c.kinds[kind{reflect.TypeOf(arm), face}]
 	if s == nil {
-		return // it asked for nothing that this binary knows
+		return nil // it asked for nothing that this binary knows
 	}
 	s.made.Do(func() {
 		s.took = c.durations.WithLabelValues(s.op, string(face))
 		s.refused = c.requests.MustCurryWith(prometheus.Labels{"op": s.op, "face": string(face)})
 		s.ok = s.refused.WithLabelValues("ok")
 	})
-	s.took.Observe(took.Seconds())
 	if code == boardpb.Code_CODE_UNSPECIFIED {
 		s.ok.Inc()
-		return
+	} else {
+		s.refused.WithLabelValues(word(code.String(), "CODE_")).Inc()
 	}
-	s.refused.WithLabelValues(word(code.String(), "CODE_")).Inc()
+	return s
 }

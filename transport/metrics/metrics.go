@@ -63,6 +63,18 @@ func (m *Metrics) Handler() http.Handler {
 // Wrote observes a command of a client that was answered.
 func (m *Metrics) Wrote(face Face, c *boardpb.Command, r *boardpb.Result, took time.Duration) {
 	m.calls.answered(face, c.GetOp(), r.GetCode(), took)
+	steps := c.GetWorkBatch().GetSteps()
+	if len(steps) == 0 || len(steps) != len(r.GetResults()) {
+		m.countOutcome(r)
+		return
+	}
+	for i, step := range steps { // or a worker that batches would hide its completions and their refusals
+		m.calls.count(face, armOf(step), r.Results[i].Code)
+		m.countOutcome(r.Results[i])
+	}
+}
+
+func (m *Metrics) countOutcome(r *boardpb.Result) {
 	if r.GetCode() == boardpb.Code_CODE_UNSPECIFIED {
 		if outcome := m.outcomes[r.GetOutcome()]; outcome != nil {
 			outcome.Inc()

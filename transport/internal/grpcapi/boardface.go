@@ -37,16 +37,16 @@ type BoardFace struct {
 }
 
 // admit finds out who makes a unary call, and counts the call against their rate.
-func (f *BoardFace) admit(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
+func (f *BoardFace) admit(ctx context.Context, c *boardpb.Command) (*boardpb.Actor, *boardpb.Result) {
 	actor, refused := f.Auth.ResolveActor(ctx)
 	if refused != nil {
 		return nil, refused
 	}
-	return actor, f.Paces.Take(actor)
+	return actor, f.Paces.TakeFor(actor, c)
 }
 
 func (f *BoardFace) Apply(ctx context.Context, request *wirepb.ApplyRequest) (*wirepb.ApplyResponse, error) {
-	actor, refused := f.admit(ctx)
+	actor, refused := f.admit(ctx, request.GetCommand())
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
@@ -61,7 +61,7 @@ func (f *BoardFace) Apply(ctx context.Context, request *wirepb.ApplyRequest) (*w
 }
 
 func (f *BoardFace) Read(ctx context.Context, request *wirepb.ReadRequest) (*wirepb.ReadResponse, error) {
-	actor, refused := f.admit(ctx)
+	actor, refused := f.admit(ctx, nil)
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}

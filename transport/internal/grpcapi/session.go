@@ -305,7 +305,7 @@ func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.
 		r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, refusal.RetryAfterMs
 		return r
 	}
-	return c.Paces.Take(c.actor)
+	return c.Paces.TakeFor(c.actor, request.GetApply().GetCommand())
 }
 
 func (c *session) refusal(request *wirepb.SessionRequest, r *boardpb.Result) *wirepb.SessionResponse {

@@ -37,7 +37,8 @@ func (c *inProcessConn) incoming(ctx context.Context) context.Context {
 
 // admit checks the rate of calls, and gives the node its own copy of the request.
 func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
-	if refused := c.port.Paces.Take(c.actor); refused != nil {
+	apply, _ := request.(*wirepb.ApplyRequest)
+	if refused := c.port.Paces.TakeFor(c.actor, apply.GetCommand()); refused != nil {
 		return refused
 	}
 	return copyRequest(own, request)

@@ -2,6 +2,7 @@ package limits
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -22,6 +23,14 @@ func FitResult(r *boardpb.Result) *boardpb.Result {
 	size := proto.Size(r)
 	if size <= MaxAnswerBytes {
 		return r
+	}
+	if slices.ContainsFunc(r.Results, func(step *boardpb.Result) bool { return len(step.Ended) > 0 }) {
+		// The items of a work batch matter more than what its other loops lost, which their keepalives tell too.
+		r = proto.CloneOf(r)
+		for _, step := range r.Results {
+			step.Ended = nil
+		}
+		return FitResult(r)
 	}
 	if shorter := cutEnded(r, size); shorter != nil {
 		return shorter

@@ -63,3 +63,13 @@ func TestT57EndedLeasesThatDoNotFitComeWithALaterAnswer(t *testing.T) {
 		t.Error("the Result that others hold was changed")
 	}
 }
+
+func TestTheAnswerToABatchLosesEndingsBeforeItLosesItems(t *testing.T) {
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+	for range 256 {
+		r.Results = append(r.Results, &boardpb.Result{Value: []byte("1"), Ended: []*boardpb.Ended{{Key: strings.Repeat("k", 20_000)}}})
+	}
+	if got := FitResult(r); got.Code != boardpb.Code_CODE_UNSPECIFIED || len(got.Results) != 256 || string(got.Results[255].Value) != "1" {
+		t.Errorf("got %v with %d steps", got.Code, len(got.Results))
+	}
+}

@@ -30,15 +30,23 @@ func NewPaces(perSecond int) *Paces {
 }
 
 // Take lets one call of a principal pass, or answers when there is room for the next.
-func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result {
+func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result { return p.TakeFor(actor, nil) }
+
+// TakeFor is Take for a call that may bring a command. A work batch passes like one call, and its other steps
+// delay the calls that follow: by a second at most, or they would starve the keepalives of its leases.
+func (p *Paces) TakeFor(actor *boardpb.Actor, c *boardpb.Command) *boardpb.Result {
 	if p.perSecond == 0 {
 		return nil
 	}
 	who := state.Principal(actor)
 	now := time.Now()
-	r := p.limiter(who, now).ReserveN(now, 1)
+	limiter := p.limiter(who, now)
+	r := limiter.ReserveN(now, 1)
 	wait := r.DelayFrom(now)
 	if wait == 0 {
+		if more := len(c.GetWorkBatch().GetSteps()) - 1; more > 0 {
+			limiter.ReserveN(now, min(more, p.perSecond))
+		}
 		return nil
 	}
 	r.CancelAt(now)

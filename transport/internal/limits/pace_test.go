@@ -50,3 +50,19 @@ func TestManyNamesTakeBoundedMemoryAndNoMoreThanOneShareBeyondIt(t *testing.T) {
 		}
 	})
 }
+
+func TestTheStepsOfABatchCountAsCallsForASecondAtMost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, actor := NewPaces(10), &boardpb.Actor{Principal: "w1"}
+		batch := &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: make([]*boardpb.WorkStep, 256)}}}
+		for _, wait := range []int64{200, 1100} {
+			if r := p.TakeFor(actor, batch); r != nil {
+				t.Fatalf("a batch with more steps than the limit: %v", r)
+			}
+			if r := p.Take(actor); r.GetRetryAfterMs() != wait {
+				t.Fatalf("the call behind it: %v, want a wait of %d ms", r, wait)
+			}
+			time.Sleep(time.Duration(wait) * time.Millisecond)
+		}
+	})
+}

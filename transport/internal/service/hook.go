@@ -82,6 +82,9 @@ func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, now bool
 }
 
 func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Board) *boardpb.Hooked {
+	if c.GetWorkBatch() != nil {
+		return s.askHookAboutSteps(ctx, c)
+	}
 	if slices.ContainsFunc(c.GetTxn().GetOps(), func(o *boardpb.TxnOp) bool { return editsFile(board.Alone(c, o)) }) {
 		return &boardpb.Hooked{Rejected: "the rules of this node see whole files: in a txn write them with file_create, or edit them by a command alone"}
 	}

@@ -279,6 +279,10 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 // ReadResult notes what the answer to a command shows: the value that is in the way of a
 // write, the item that was claimed, and what earlier holders of it left behind.
 func (s *Service) ReadResult(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
+	if c.GetWorkBatch() != nil {
+		s.readSteps(ctx, c, r)
+		return
+	}
 	all := showingResult(r, nil)
 	if s.Hooks.AfterRead != nil && (len(all) > 0 || c.GetFileView() != nil && r.Outcome == boardpb.Outcome_OUTCOME_OK) {
 		s.tellHook(ctx, &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: operationOf(c), Message: r})

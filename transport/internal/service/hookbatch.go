@@ -1,0 +1,100 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+)
+
+// Hooks get each step of a work batch as the command that it would be alone. A rule about completions therefore
+// holds for batches too, also if its author has never heard of them.
+const (
+	batchHookTime = 2 * time.Second // after which a hook is asked about no further step
+	batchHookers  = 4               // steps that it is asked about at once; so many processes of a hook program run
+)
+
+// askHookAboutSteps rejects a batch if the hook rejects one of its steps, or cannot see them all in time.
+func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *boardpb.Hooked {
+	var said []*boardpb.Command
+	for _, step := range c.GetWorkBatch().Steps {
+		if one := board.StepAlone(c, step); board.Says(one) && board.CheckStep(one) == nil {
+			said = append(said, one)
+		}
+	}
+	verdicts := make([]string, len(said))
+	left := eachInTime(len(said), func(i int) bool {
+		verdicts[i] = s.askHook(ctx, said[i], nil).Rejected
+		return verdicts[i] == ""
+	})
+	if i := slices.IndexFunc(verdicts, func(why string) bool { return why != "" }); i >= 0 {
+		return &boardpb.Hooked{Rejected: verdicts[i]}
+	}
+	if left > 0 {
+		return &boardpb.Hooked{Rejected: "the rules of this node took too long for so many steps, so nothing was written: send fewer in one batch"}
+	}
+	return &boardpb.Hooked{}
+}
+
+// readSteps is ReadResult for each step of a work batch.
+func (s *Service) readSteps(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
+	steps := c.GetWorkBatch().Steps[:min(len(c.GetWorkBatch().Steps), len(r.Results))]
+	var told []*Exchange
+	var all []shown
+	for i, step := range steps {
+		if all = showingResult(r.Results[i], all[:0]); len(all) == 0 {
+			continue
+		}
+		if s.Hooks.AfterRead != nil {
+			one := board.StepAlone(c, step)
+			told = append(told, &Exchange{Board: c.Board, Actor: c.Actor, Loop: one.Loop, CallID: c.CallId, Operation: operationOf(one), Message: r.Results[i]})
+		}
+		if n := s.member.Node.Load(); n != nil {
+			s.wasRead(n.View().Board(c.Board), c.Actor, cmp.Or(step.Loop, c.Loop), all...)
+		}
+	}
+	if len(told) == 0 {
+		return
+	}
+	if left := eachInTime(len(told), func(i int) bool { s.tellHook(ctx, told[i]); return true }); left > 0 {
+		s.logger.Error("a hook took too long to see all that a work batch read", "board", c.Board, "by", c.Actor.Principal, "steps", left)
+	}
+}
+
+// eachInTime calls ask for the numbers below n, until it returns false or batchHookTime is over. It returns how many it left out.
+func eachInTime(n int, ask func(i int) bool) (left int) {
+	var next atomic.Int64
+	var stopped atomic.Bool
+	var panicked atomic.Pointer[any]
+	var askers sync.WaitGroup
+	until := time.Now().Add(batchHookTime)
+	for range min(n, batchHookers) {
+		askers.Go(func() {
+			defer func() {
+				if p := recover(); p != nil {
+					stopped.Store(true)
+					panicked.Store(&p)
+				}
+			}()
+			for !stopped.Load() && time.Now().Before(until) {
+				i := int(next.Add(1)) - 1
+				if i >= n {
+					return
+				}
+				if !ask(i) {
+					stopped.Store(true)
+				}
+			}
+		})
+	}
+	askers.Wait()
+	if p := panicked.Load(); p != nil {
+		panic(*p) // in the goroutine of the call, which answers for it
+	}
+	return max(0, n-int(next.Load()))
+}
