@@ -8,7 +8,7 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// Order is A: every command that was applied, once, in the order of the log.
+// Order is A: every command that was applied, once, in the order of the log. A work batch stands there as its steps.
 type Order struct {
 	Records []history.Applied
 	calls   map[string][]int // by call_id
@@ -42,12 +42,16 @@ func (o *Order) behind(index uint64) int {
 type place struct {
 	index    uint64
 	position int
+	step     int // of a work batch
 }
 
-func placeOf(a *history.Applied) place { return place{a.Index, a.Position} }
+func placeOf(a *history.Applied) place { return place{a.Index, a.Position, a.Step} }
+
+// inTrace is the place of the whole command. A trace has no records of steps.
+func (p place) inTrace() place { return place{index: p.index, position: p.position} }
 
 func (p place) compare(q place) int {
-	return cmp.Or(cmp.Compare(p.index, q.index), cmp.Compare(p.position, q.position))
+	return cmp.Or(cmp.Compare(p.index, q.index), cmp.Compare(p.position, q.position), cmp.Compare(p.step, q.step))
 }
 
 // life is one life of a node.
@@ -67,11 +71,12 @@ func (l life) compare(m life) int { return cmp.Or(cmp.Compare(l.node, m.node), c
 func Agree(h *history.History) (*Order, []Finding) {
 	first, found := merged(h.Applied)
 	order := inOneOrder(first)
-	order.findServed(h)
 	found = append(found, alongTheLog(order)...)
 	walks, more := walked(h, order)
 	found = append(found, more...)
 	found = append(found, snapshots(h, order, walks)...)
+	order.unfoldBatches()
+	order.findServed(h)
 	return order, append(found, leaders(h, order)...)
 }
 
@@ -115,12 +120,9 @@ func inOneOrder(first map[place]*history.Applied) *Order {
 		sorted = append(sorted, a)
 	}
 	slices.SortFunc(sorted, func(a, b *history.Applied) int { return placeOf(a).compare(placeOf(b)) })
-	order := &Order{Records: make([]history.Applied, 0, len(sorted)), calls: map[string][]int{}}
-	for i, a := range sorted {
+	order := &Order{Records: make([]history.Applied, 0, len(sorted))}
+	for _, a := range sorted {
 		order.Records = append(order.Records, *a)
-		if id := a.Command.GetCallId(); id != "" {
-			order.calls[id] = append(order.calls[id], i)
-		}
 	}
 	return order
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -30,6 +31,9 @@ func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 
 func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP bool) (found []Finding) {
 	records := a.ByCall(op.CallID())
+	if op.Kind == history.ClaimBatch || op.Kind == history.FinishBatch {
+		return batchAnswer(op, records)
+	}
 	var done []*history.Applied
 	var repeated *history.Applied // what was answered again under this operation's call_id
 	attempts, reported := map[identity]bool{}, false
@@ -142,14 +146,15 @@ func told(op *history.Op, r *history.Applied) string {
 type identity struct {
 	board, who, loop, key string
 	seq                   uint64
+	step                  int
 }
 
 func identityOf(r *history.Applied) identity {
-	c := r.Command
+	c := cmp.Or(r.Batch, r).Command
 	if c.Seq > 0 {
-		return identity{board: c.Board, loop: c.Loop, seq: c.Seq}
+		return identity{board: c.Board, loop: c.Loop, seq: c.Seq, step: r.Step}
 	}
-	return identity{board: c.Board, who: c.Actor.GetPrincipal(), key: c.IdempotencyKey}
+	return identity{board: c.Board, who: c.Actor.GetPrincipal(), key: c.IdempotencyKey, step: r.Step}
 }
 
 func (i identity) none() bool { return i.seq == 0 && i.key == "" }

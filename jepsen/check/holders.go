@@ -104,7 +104,7 @@ func ended(h *history.History, all []*tenancy) {
 	at := map[place]time.Duration{}
 	for _, t := range all {
 		if t.Cause != "" {
-			at[t.ended] = 0
+			at[t.ended.inTrace()] = 0
 		}
 	}
 	for i := range h.Applied {
@@ -114,7 +114,7 @@ func ended(h *history.History, all []*tenancy) {
 		}
 	}
 	for _, t := range all {
-		t.at = at[t.ended]
+		t.at = at[t.ended.inTrace()]
 	}
 }
 

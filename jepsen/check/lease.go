@@ -125,7 +125,7 @@ func (acc *account) apply(a *history.Applied, waits servedWaits) {
 		}
 		return
 	}
-	if a.Position == 0 {
+	if a.Position == 0 && a.Step == 0 {
 		acc.countEntry()
 	}
 	acc.expire()

@@ -20,15 +20,15 @@ import (
 // the first difference only: a state that differs once does so ever after. A must be agreed, and
 // made by the source of this build.
 func Replay(a *Order) []Finding {
-	r := &replay{}
+	r, records := &replay{}, a.commands()
 	machine := fsm.New(fsm.Options{Trace: r.compare, Fatal: r.refuse})
-	for i := 0; i < len(a.Records) && r.found == nil; {
-		first := &a.Records[i]
-		n := slices.IndexFunc(a.Records[i:], func(b history.Applied) bool { return b.Index != first.Index })
+	for i := 0; i < len(records) && r.found == nil; {
+		first := &records[i]
+		n := slices.IndexFunc(records[i:], func(b history.Applied) bool { return b.Index != first.Index })
 		if n < 0 {
-			n = len(a.Records) - i
+			n = len(records) - i
 		}
-		r.entry = a.Records[i : i+n]
+		r.entry = records[i : i+n]
 		machine.Apply(r.log())
 		i += n
 	}

@@ -55,6 +55,7 @@ func Sometimes(h *history.History, a *Order) map[State]int {
 	began := false
 	for i := range a.Records {
 		r := &a.Records[i]
+		countStep(n, r)
 		if next := r.NextClaim(); next != nil && next.OK() {
 			n[Chained]++
 			r = next // it may be a reclaim
@@ -149,7 +150,7 @@ func installed(h *history.History, a *Order) (count int) {
 		if behind == 0 {
 			continue
 		}
-		if was := earliest[own{s.Node, placeOf(&a.Records[behind-1])}]; was == 0 || was > s.Life {
+		if was := earliest[own{s.Node, placeOf(&a.Records[behind-1]).inTrace()}]; was == 0 || was > s.Life {
 			count++
 		}
 	}

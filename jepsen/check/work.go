@@ -62,6 +62,12 @@ func faithful(h *history.History, windows []*Window) (found []Finding) {
 		switch op := &h.Ops[i]; {
 		case op.Kind == history.ClaimNext && op.Outcome == history.OK, op.Kind == history.Claim && op.Outcome == history.OK, op.Result.Next != "":
 			granted[op.ID] = op
+		case op.Kind == history.ClaimBatch:
+			granted[op.ID] = op
+		case op.Kind == history.FinishBatch:
+			for _, lease := range leftToExpire(op) {
+				givenUp[lease] = true
+			}
 		case (op.Kind == history.Fail || op.Kind == history.Release) && op.Outcome != history.OK:
 			givenUp[leaseName{op.Key, op.Args.Generation}] = true
 		}
@@ -70,6 +76,9 @@ func faithful(h *history.History, windows []*Window) (found []Finding) {
 		op := granted[w.Op]
 		if op != nil && op.Args.Wait > 0 && (leaseName{cmp.Or(op.Key, op.Result.Key), op.Result.Generation}) != (leaseName{w.Key, w.Generation}) {
 			continue // an offer that lapsed before the client could confirm it
+		}
+		if op != nil && op.Kind == history.ClaimBatch && !slices.Contains(op.Result.Leases, history.LeaseName(w.Key, w.Generation)) {
+			continue // its client never heard of it
 		}
 		if w.Board == h.Run.Board && w.Cause == causeExpired && op != nil && !absent[op.Client] &&
 			!givenUp[leaseName{w.Key, w.Generation}] && !hampered(h, op.Invoke, w.Ended) {

@@ -42,6 +42,9 @@ const (
 	Force     Kind = "force_release" // by an operator
 	Unpark    Kind = "unpark"
 
+	ClaimBatch  Kind = "claim_batch"
+	FinishBatch Kind = "finish_batch" // its parts are the leases, each with its generation as the version
+
 	Cancel   Kind = "cancel"
 	Retry    Kind = "retry"
 	Edit     Kind = "edit"
@@ -180,7 +183,8 @@ type Result struct {
 	Version    uint64     `json:"version,omitempty"`
 	Generation uint64     `json:"generation,omitempty"`
 	Value      string     `json:"value,omitempty"`
-	Next       string     `json:"next,omitempty"` // of a completion; see NextGrant
+	Next       string     `json:"next,omitempty"`   // of a completion; see NextGrant
+	Leases     []string   `json:"leases,omitempty"` // that a batch claimed or completed; see LeaseName
 	Replayed   bool       `json:"replayed,omitempty"`
 	Renewed    bool       `json:"renewed,omitempty"` // the loop held all of it already
 	Leader     string     `json:"leader,omitempty"`  // the id of the node that led, where the answer names it

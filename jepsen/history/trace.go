@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -31,6 +32,9 @@ type Applied struct {
 	CommandHash string           `json:"command_hash"`
 	ResultHash  string           `json:"result_hash"`
 	Digest      string           `json:"digest,omitempty"` // of the state; on the last command of an entry
+
+	Batch *Applied `json:"-"` // the work batch of which this is a step; see Steps
+	Step  int      `json:"-"` // within it
 }
 
 // Trace makes the record of a node's trace.
@@ -95,12 +99,28 @@ func (a *Applied) NextClaim() *Applied {
 	return &claim
 }
 
+// Steps returns the steps of a work batch that ran, each as the record of a command at the same position.
+func (a *Applied) Steps() (all []Applied) {
+	steps := a.Command.GetWorkBatch().GetSteps()
+	for i, r := range a.Result.GetResults()[:min(len(steps), len(a.Result.GetResults()))] {
+		step := *a
+		step.Command, step.Result, step.Batch, step.Step = board.StepAlone(a.Command, steps[i]), r, a, i
+		all = append(all, step)
+	}
+	return all
+}
+
+// LeaseName is how a history names a lease.
+func LeaseName(key string, generation uint64) string {
+	return fmt.Sprintf("%s under %d", key, generation)
+}
+
 // NextGrant names the lease that the answer to a completion grants, or is "".
 func NextGrant(r *boardpb.Result) string {
 	if len(r.GetResults()) == 0 || r.Results[0].Outcome != boardpb.Outcome_OUTCOME_OK {
 		return ""
 	}
-	return fmt.Sprintf("%s under %d", r.Results[0].Key, r.Results[0].Generation)
+	return LeaseName(r.Results[0].Key, r.Results[0].Generation)
 }
 
 type plainApplied Applied

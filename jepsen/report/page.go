@@ -296,6 +296,8 @@ func stateWords() map[check.State]string {
 		check.AboveHead:      "a watcher asked for a start above the newest rev, and was refused",
 		check.Abandoned:      "a command that its loop or lane had moved past was refused",
 		check.BehindBacklog:  "a claim found its item behind more than 1,024 others",
+		check.BatchedStep:    "a worker claimed or finished an item as one step of a batch",
+		check.SharedStep:     "the slots of a worker shared a batch",
 		check.Chained:        "a worker completed one item and claimed the next in one commit",
 		check.Blocked:        "an item had to wait for the items that it needs",
 		check.LongOwnedList:  "an owned key got more appends than a key keeps versions",

@@ -117,6 +117,9 @@ func (p *process) item(ctx context.Context) bool {
 	}
 	work, cancel := context.WithCancel(p.hard)
 	defer cancel()
+	if p.takesSeveral() {
+		return p.severalItems(ctx, work)
+	}
 	var wait time.Duration
 	if p.work.Steered && p.web == nil && (p.lane != nil || p.dice.IntN(waitOneIn) == 0) {
 		wait = claimWait

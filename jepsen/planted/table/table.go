@@ -226,7 +226,7 @@ func keeping() []Mutant {
 	}
 }
 
-// steering are the bugs of cancels, queue rules, assignees and last steps.
+// steering are the bugs of cancels, queue rules, assignees, last steps and batches.
 func steering() []Mutant {
 	elections := list("kill", "transfer") // the same for all, so that they share one run without a bug
 	return []Mutant{
@@ -240,6 +240,8 @@ func steering() []Mutant {
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q14"), Driver: Sim},
 		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/after.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q15"), Driver: Sim},
+		{Name: "M60", What: "a work batch is not remembered, so a retry runs its steps again", Where: "fsm/board/workbatch.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("S1"), Driver: Sim},
 	}
 }
 

@@ -1,0 +1,87 @@
+package check
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+)
+
+// The states of work batches.
+const (
+	BatchedStep State = "step of a batch"
+	SharedStep  State = "step for another loop"
+)
+
+// unfoldBatches replaces each work batch that ran by its steps, so that every model judges them as it judges
+// commands. A batch that was refused as a whole stays as it is.
+func (o *Order) unfoldBatches() {
+	commands := o.Records
+	o.Records, o.calls = make([]history.Applied, 0, len(commands)), map[string][]int{}
+	for i := range commands {
+		if steps := commands[i].Steps(); len(steps) > 0 {
+			o.Records = append(o.Records, steps...)
+		} else {
+			o.Records = append(o.Records, commands[i])
+		}
+	}
+	for i := range o.Records {
+		if id := o.Records[i].Command.GetCallId(); id != "" {
+			o.calls[id] = append(o.calls[id], i)
+		}
+	}
+}
+
+// commands is A as the nodes traced it.
+func (o *Order) commands() []history.Applied {
+	all := make([]history.Applied, 0, len(o.Records))
+	for _, r := range o.Records {
+		switch {
+		case r.Batch == nil:
+			all = append(all, r)
+		case r.Step == 0:
+			all = append(all, *r.Batch)
+		}
+	}
+	return all
+}
+
+// batchAnswer is G3 and S1 for a call that claims or finishes several items: each grant or completion that its
+// client was told of was applied, and once. Below feature level 3 those are commands of their own.
+func batchAnswer(op *history.Op, records []*history.Applied) (found []Finding) {
+	applied := map[string]int{}
+	for _, r := range records {
+		claims := op.Kind == history.ClaimBatch && r.Command.GetClaimNext() != nil
+		if r.OK() && (claims || op.Kind == history.FinishBatch && r.Command.GetComplete() != nil) {
+			applied[history.LeaseName(r.Result.Key, r.Result.Generation)]++
+		}
+	}
+	for _, lease := range op.Result.Leases {
+		switch n := applied[lease]; {
+		case n == 0:
+			found = append(found, violation("G3", "a %s acknowledged %s, which was never applied", op.Kind, lease).of(op.ID))
+		case n > 1:
+			found = append(found, violation("S1", "a %s took effect %d times for %s", op.Kind, n, lease).of(op.ID))
+		}
+	}
+	return found
+}
+
+// leftToExpire lists the leases of which a finish_batch does not know that it has completed them.
+func leftToExpire(op *history.Op) (leases []leaseName) {
+	for _, part := range op.Args.Parts {
+		if !slices.Contains(op.Result.Leases, history.LeaseName(part.Key, part.Version)) {
+			leases = append(leases, leaseName{part.Key, part.Version})
+		}
+	}
+	return leases
+}
+
+func countStep(n map[State]int, r *history.Applied) {
+	if r.Batch == nil || r.Result.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return
+	}
+	if n[BatchedStep]++; r.Command.Loop != r.Batch.Command.Loop {
+		n[SharedStep]++
+	}
+}
