@@ -29,4 +29,7 @@
 // ahead.go prepares a replay's next entries, feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.
+//
+// A work batch is one command whose steps each take a commit of their own: workbatch.go runs them, and
+// decodebatch.go reads them.
 package fsm
