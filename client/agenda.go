@@ -50,13 +50,14 @@ func (a *agenda) next(now time.Time) (loops []*Loop) {
 	return loops
 }
 
-// sooner moves a renewal forward, never back.
-func (a *agenda) sooner(l *Loop, due time.Time) {
+// sooner moves a renewal forward, never back, and tells whether it moved.
+func (a *agenda) sooner(l *Loop, due time.Time) bool {
 	if !due.Before(l.care.due) {
-		return
+		return false
 	}
 	l.care.due = due
 	if l.care.place >= 0 {
 		heap.Fix(a, l.care.place)
 	}
+	return true
 }

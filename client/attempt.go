@@ -222,7 +222,7 @@ func (w *worker) giveBack(lease *Lease, cause error) Attempt {
 func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Result, error)) error {
 	for n := 0; ; n++ {
 		last := w.claiming.Err() != nil
-		ctx, cancel := w.callContext(closingTime)
+		ctx, cancel := w.closingContext()
 		res, err := lenient(send(ctx))
 		cancel()
 		if w.onAnswer != nil {

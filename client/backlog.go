@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -44,6 +45,7 @@ type backlog struct {
 	index      map[string]int  // by key
 	needs      [][]string      // of each item, without repeats
 	after      [][]string      // likewise
+	sizes      []int32         // of each item, encoded
 	dependents map[string]uint32
 	order      []int // indexes, prerequisites first
 }
@@ -52,7 +54,7 @@ const groupHint = "split them into groups, and put an item for each group in bet
 
 func newBacklog(items []*boardpb.Item) (*backlog, error) {
 	l := &backlog{items: items, index: make(map[string]int, len(items)), dependents: map[string]uint32{},
-		needs: make([][]string, len(items)), after: make([][]string, len(items))}
+		needs: make([][]string, len(items)), after: make([][]string, len(items)), sizes: make([]int32, len(items))}
 	for i, item := range items {
 		key := item.GetKey()
 		if key == "" {
@@ -65,7 +67,8 @@ func newBacklog(items []*boardpb.Item) (*backlog, error) {
 		if err := l.countPrerequisites(i); err != nil {
 			return nil, err
 		}
-		if size := proto.Size(item); size > maxItemBytes {
+		size := proto.Size(item)
+		if l.sizes[i] = int32(size); size > maxItemBytes {
 			return nil, refuseItem(i, boardpb.Code_CODE_TOO_LARGE, "store the data elsewhere and post a reference to it",
 				"%s has %d bytes, and a request holds at most %d", key, size, maxItemBytes)
 		}
@@ -145,6 +148,7 @@ func (l *backlog) graph() (names []string, before [][]int) {
 func (l *backlog) sort() error {
 	names, before := l.graph()
 	entered, placed := make([]bool, len(names)), make([]bool, len(names))
+	l.order = make([]int, 0, len(l.items))
 	var path []int
 	for root := range l.items {
 		if placed[root] {
@@ -200,7 +204,8 @@ func (l *backlog) id() string {
 	var record []byte
 	for _, i := range l.order {
 		item := l.items[i]
-		record = append(fmt.Appendf(record[:0], "%s %d ", item.Key, len(item.Value)), item.Value...)
+		record = strconv.AppendInt(append(append(record[:0], item.Key...), ' '), int64(len(item.Value)), 10)
+		record = append(append(record, ' '), item.Value...)
 		h.Write(record)
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
@@ -208,16 +213,19 @@ func (l *backlog) id() string {
 
 // batch returns as many items from an offset of the order as one Enqueue takes.
 func (l *backlog) batch(offset int) []*boardpb.Item {
-	var batch []*boardpb.Item
+	batch := make([]*boardpb.Item, 0, min(maxEnqueueItems, len(l.order)-offset))
 	needs, size := 0, 0
 	for _, i := range l.order[offset:min(offset+maxEnqueueItems, len(l.order))] {
-		needs, size = needs+len(l.needs[i])+len(l.after[i]), size+proto.Size(l.items[i])
+		needs, size = needs+len(l.needs[i])+len(l.after[i]), size+int(l.sizes[i])
 		if len(batch) > 0 && (needs > maxEnqueueNeeds || size > enqueueBytes) {
 			break
 		}
-		item := proto.CloneOf(l.items[i])
-		item.Needs, item.After = l.needs[i], l.after[i]
-		item.ExpectedDependents += l.dependents[item.Key]
+		item := l.items[i]
+		if dependents := l.dependents[item.Key]; dependents > 0 || len(l.needs[i]) < len(item.Needs) || len(l.after[i]) < len(item.After) {
+			item = proto.CloneOf(item)
+			item.Needs, item.After = l.needs[i], l.after[i]
+			item.ExpectedDependents += dependents
+		}
 		batch = append(batch, item)
 	}
 	return batch

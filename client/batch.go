@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,14 +15,8 @@ import (
 // MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.
 const MaxBatch = maxLeases
 
-// The bounds of one work_batch command.
-const (
-	maxSteps      = 256
-	maxStepsBytes = 1<<20 - 4<<10 // a request, less the rest of the command
-)
-
-// fieldAnswerFull marks a claim that was granted nothing because the answer had no room for another value.
-const fieldAnswerFull = "answer_full"
+// maxStepsBytes is a request, less the rest of a work_batch command.
+const maxStepsBytes = 1<<20 - 4<<10
 
 func checkBatchSize(n int) error {
 	if n >= 1 && n <= MaxBatch {
@@ -39,43 +34,61 @@ func checkBatchSize(n int) error {
 // below feature level 3, they go one by one. A retry under the same WithIdempotencyKey gets the same answers.
 func (b *Board) DoBatch(ctx context.Context, loop string, steps []*boardpb.WorkStep) []*boardpb.Result {
 	keys := keysFrom(ctx)
-	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-		if cmd.Loop == "" {
-			cmd.Loop = loop
-		}
-		return b.submitKeyed(ctx, cmd)
-	}
 	results := make([]*boardpb.Result, 0, len(steps))
-	var stopped *boardpb.Result // why the remaining steps are not sent
-	for len(results) < len(steps) && stopped == nil {
-		part := firstPart(steps[len(results):])
-		ans, err := b.sendSteps(keys.next(ctx), part, send)
-		for i, step := range part {
-			switch {
-			case err == nil:
-				results = append(results, ans.step(i).result)
-			case !errors.Is(err, errOneByOne):
-				results = append(results, resultOf(err))
-			case stopped == nil:
-				one, err := send(keys.next(ctx), commandOf(step))
-				if err != nil {
-					one.result = resultOf(err)
-				}
-				results = append(results, one.result)
-			default:
-				continue
-			}
-			if last := results[len(results)-1]; last.Code == boardpb.Code_CODE_UNAVAILABLE {
-				stopped = unanswered(boardpb.Proposed_PROPOSED_NO, nil, "an earlier step got no answer: %s", last.Message).Result
-			} else if last.Code == boardpb.Code_CODE_REQUEST_ID_REUSED {
-				stopped = last
+	for len(results) < len(steps) {
+		part := b.doPart(ctx, keys, loop, firstPart(steps[len(results):]))
+		results = append(results, part...)
+		if rest := unsent(part[len(part)-1]); rest != nil {
+			for len(results) < len(steps) {
+				results = append(results, proto.CloneOf(rest))
 			}
 		}
-	}
-	for len(results) < len(steps) {
-		results = append(results, proto.CloneOf(stopped))
 	}
 	return results
+}
+
+// doPart answers steps that fit into one command, or the first of them if the others must stay unsent.
+func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps []*boardpb.WorkStep) (results []*boardpb.Result) {
+	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+		cmd.Loop = cmp.Or(cmd.Loop, loop)
+		return b.submitKeyed(ctx, cmd)
+	}
+	ans, err := b.sendSteps(keys.next(ctx), steps, send)
+	for i, step := range steps {
+		switch {
+		case err == nil:
+			results = append(results, ans.step(i).result)
+		case !errors.Is(err, errOneByOne):
+			results = append(results, resultOf(err))
+		case i > 0 && unsent(results[i-1]) != nil:
+			return results
+		case i > 0 && step.GetClaimNext() != nil && results[i-1].Outcome != boardpb.Outcome_OUTCOME_OK && proto.Equal(step, steps[i-1]):
+			same := proto.CloneOf(results[i-1]) // a poll of an empty queue must not cost a commit for each claim
+			same.Ended = nil
+			results = append(results, same)
+		default:
+			one, err := send(keys.next(ctx), commandOf(step))
+			if err != nil {
+				one.result = resultOf(err)
+			}
+			results = append(results, one.result)
+		}
+	}
+	if err == nil {
+		results[0].Ended = append(results[0].Ended, ans.result.Ended...)
+	}
+	return results
+}
+
+// unsent returns the answer for the steps behind one that was answered with res, or nil if they can be sent.
+func unsent(res *boardpb.Result) *boardpb.Result {
+	switch res.Code {
+	case boardpb.Code_CODE_UNAVAILABLE:
+		return unanswered(boardpb.Proposed_PROPOSED_NO, nil, "an earlier step got no answer: %s", res.Message).Result
+	case boardpb.Code_CODE_REQUEST_ID_REUSED:
+		return res
+	}
+	return nil
 }
 
 // resultOf is a copy of the Result that stands for an error.
@@ -104,7 +117,7 @@ func (k *keyChain) next(ctx context.Context) context.Context {
 func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	size := 0
 	for n, step := range steps {
-		if size += proto.Size(step) + packedExtra; n == maxSteps || n > 0 && size > maxStepsBytes {
+		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxStepsBytes {
 			return steps[:n]
 		}
 	}
@@ -146,15 +159,7 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 
 // step is the answer that a step of this batch would have got alone.
 func (ans answer) step(i int) answer {
-	all, one := ans.result, ans.result.Results[i]
-	if one.TMs == 0 {
-		one.TMs, one.WallMs = all.TMs, all.WallMs
-	}
-	if one.Incarnation == "" {
-		one.Incarnation = all.Incarnation
-	}
-	one.Replayed = one.Replayed || all.Replayed
-	return answer{result: one, sentAt: ans.sentAt, from: ans.from, uncertain: ans.uncertain}
+	return answer{result: ans.result.Results[i], sentAt: ans.sentAt, from: ans.from, uncertain: ans.uncertain}
 }
 
 // stepOf returns a command as a step of a batch, or nil if it cannot be one.

@@ -37,6 +37,8 @@ type Board struct {
 	phasesRead  map[string]uint64     // the versions of completed phases that this handle was shown
 
 	lines       waitLines
+	sharing     sharing
+	checking    bool      // checkNewLeases is due; guarded by mu
 	polling     bool      // pollEndings has a goroutine; guarded by mu
 	notCombined refusedAt // to complete and claim in one command
 	notBatched  refusedAt // a work batch

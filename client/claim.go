@@ -197,7 +197,7 @@ func granted(cmd *boardpb.Command, res *boardpb.Result) []grant {
 		var out []grant
 		for i, step := range op.WorkBatch.GetSteps() {
 			if i < len(res.Results) && step.GetLoop() == "" { // this loop cannot renew the grants of another
-				out = append(out, granted(commandOf(step), answer{result: res}.step(i).result)...)
+				out = append(out, granted(commandOf(step), res.Results[i])...)
 			}
 		}
 		return out

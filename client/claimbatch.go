@@ -58,7 +58,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, op *boardpb
 	step := stepOf(claimNextCommand(op))
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, work, cmd) }
 	for len(leases) < n {
-		steps := slices.Repeat([]*boardpb.WorkStep{step}, min(n-len(leases), maxSteps))
+		steps := slices.Repeat([]*boardpb.WorkStep{step}, min(n-len(leases), boardpb.MaxWorkSteps))
 		ans, err := l.b.sendSteps(keys.next(ctx), steps, send)
 		if errors.Is(err, errOneByOne) {
 			break
@@ -68,7 +68,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, op *boardpb
 		}
 		leases = append(leases, ans.leases...)
 		res = ans.step(len(steps) - 1).result
-		if len(ans.leases) == 0 || res.Outcome != boardpb.Outcome_OUTCOME_OK && res.Field != fieldAnswerFull {
+		if len(ans.leases) == 0 || res.Outcome != boardpb.Outcome_OUTCOME_OK && res.Field != boardpb.FieldAnswerFull {
 			l.check(res)
 			return leases, res, nil
 		}

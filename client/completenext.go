@@ -27,6 +27,7 @@ type NextOptions struct {
 // As in Loop.Claim, ctx is the context of the next item's work. Do not pass this lease's Context, which
 // ends with the completion. If the outcome is unknown, the client finds out and gives the next item back.
 //
+// Many calls of one Board at the same time share a commit, and each keeps its own answer.
 // Below feature level 2 it sends two commands. Under WithIdempotencyKey it cannot, and returns ErrNotActive.
 func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern string, opts NextOptions) (*Lease, *boardpb.Result, error) {
 	work := ctx
@@ -68,8 +69,13 @@ func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardp
 }
 
 func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
-	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Next: claim}
-	ans, err := l.loop.submit(ctx, work, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
+	m := &struct { // one allocation for the three
+		cmd boardpb.Command
+		arm boardpb.Command_Complete
+		op  boardpb.Complete
+	}{op: boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Next: claim}}
+	m.cmd.Op, m.arm.Complete = &m.arm, &m.op
+	ans, err := l.loop.submit(ctx, work, &m.cmd)
 	if err != nil {
 		return nil, nil, err
 	}

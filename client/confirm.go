@@ -74,8 +74,8 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 			lease := offer.leases[i]
 			lease.lose(boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, false)
 			// The lease's own timer may have come first. The caller must not see it before that has finished.
-			if <-lease.ctx.Done(); errors.Is(context.Cause(lease.ctx), ErrLost) {
-				<-lease.lost
+			if <-lease.Context().Done(); errors.Is(context.Cause(lease.Context()), ErrLost) {
+				<-lease.Lost()
 			}
 		}
 		return offer, nil

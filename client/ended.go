@@ -123,6 +123,7 @@ func (b *Board) add(l *Lease) {
 	defer b.mu.Unlock()
 	b.leases[l.id] = l
 	delete(b.shown, l.id)
+	b.checkSoon()
 }
 
 func (b *Board) remove(l *Lease) {

@@ -173,8 +173,7 @@ func refusal(res *boardpb.Result) (*boardpb.Result, error) {
 
 // CodeOf gives the code of an error of this package, or CODE_UNSPECIFIED.
 func CodeOf(err error) boardpb.Code {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Result.Code
 	}
 	return boardpb.Code_CODE_UNSPECIFIED

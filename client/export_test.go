@@ -43,3 +43,16 @@ func Remedy(cause error) string { return remedy(cause) }
 
 // SetSleptSince replaces the clock that tells how long the machine was suspended.
 func (c *Client) SetSleptSince(slept func(time.Time) time.Duration) { c.sleptSince = slept }
+
+// SlowAfter is how long calls in flight keep others from being sent.
+const SlowAfter = slowAfter
+
+// Commands counts what the loop has sent under a seq of its own.
+func (l *Loop) Commands() int {
+	l.win.mu.Lock()
+	defer l.win.mu.Unlock()
+	return int(l.win.next - 1)
+}
+
+// Shared tells whether a lease of an opened loop was granted in a batch of several loops.
+func (l *Lease) Shared() bool { return l.grantSeq == 0 }

@@ -128,11 +128,10 @@ func (k *keeper) remove(l *Loop) {
 // grew says that a loop needs its next renewal by due.
 func (k *keeper) grew(l *Loop, due time.Time) {
 	k.mu.Lock()
-	if u := k.boards[l.b]; u != nil && l.care.taken {
-		u.agenda.sooner(l, due)
+	defer k.mu.Unlock()
+	if u := k.boards[l.b]; u != nil && l.care.taken && u.agenda.sooner(l, due) {
+		k.nudge()
 	}
-	k.mu.Unlock()
-	k.nudge()
 }
 
 // hurry asks for a renewal of a loop at once: there is a floor or a let-go that the server

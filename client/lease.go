@@ -18,33 +18,37 @@ import (
 // Its writes go to the server even when it is lost. They are fenced there: the server's
 // refusal is the truth, and tells who holds the key now.
 type Lease struct {
-	loop       *Loop
-	id         leaseID
-	claimed    *boardpb.Result // the answer that granted it
-	value      []byte
-	previous   []*boardpb.Previous
-	attempts   uint32
-	duration   atomic.Int64 // a time.Duration, which only shorten changes
-	grantSeq   uint64       // 0: granted under a key, so acknowledged by nature
-	version    uint64
-	ctx        context.Context
-	cancel     context.CancelCauseFunc
-	stopFollow func() bool // stops watching the context of the work
-	lost       chan struct{}
-	inDoubt    atomic.Bool // it may have ended without the board saying so
-	grantedAt  time.Time
-	timeLimit  time.Duration // that the claim asked for
+	loop      *Loop
+	id        leaseID
+	claimed   *boardpb.Result // the answer that granted it
+	value     []byte
+	previous  []*boardpb.Previous
+	attempts  uint32
+	duration  atomic.Int64 // a time.Duration, which only shorten changes
+	grantSeq  uint64       // 0: granted under a key, so acknowledged by nature
+	version   uint64
+	work      context.Context // that the claim was made with
+	watch     *workWatch      // nil if work cannot end
+	inDoubt   atomic.Bool     // it may have ended without the board saying so
+	grantedAt time.Time
+	timeLimit time.Duration // that the claim asked for
 
 	elsewhere atomic.Pointer[Attempt] // set once another process is known to have ended it
 	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it
 
 	mu       sync.Mutex
 	stage    leaseStage
-	explicit bool      // a keepalive may not cover it: renewed by heartbeat
-	deadline time.Time // monotonic: before the last acknowledged renewal was sent + duration
-	limit    time.Time // when the attempt is over its time limit; zero: it has none
-	timer    *time.Timer
+	explicit bool        // a keepalive may not cover it: renewed by heartbeat
+	deadline time.Time   // monotonic: before the last acknowledged renewal was sent + duration
+	limit    time.Time   // when the attempt is over its time limit; zero: it has none
+	timer    *time.Timer // nil until the first check
 	ended    Ended
+
+	// These are made when they are first asked for, and guarded by mu.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	cause  error // of ctx, if the lease ended before ctx was made
+	lost   chan struct{}
 }
 
 // leaseID names one grant: a generation of a key is never given twice.
@@ -85,15 +89,6 @@ func (l *Lease) Duration() time.Duration { return time.Duration(l.duration.Load(
 
 // Loop is the loop that holds the lease.
 func (l *Lease) Loop() *Loop { return l.loop }
-
-// Context is for the work: derived from the context the claim was made with, cancelled
-// with cause ErrLost when the lease is lost, with ErrWorkEnded when the work is over.
-// Test the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
-// The client notices a cancel or a forced release within 2 s, unless the loop is manual or attached.
-func (l *Lease) Context() context.Context { return l.ctx }
-
-// Lost is closed when the lease is lost; Ended then says how.
-func (l *Lease) Lost() <-chan struct{} { return l.lost }
 
 // Ended tells how the lease was lost; the zero value while it is not.
 func (l *Lease) Ended() Ended {
@@ -264,7 +259,7 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	}
 	lease := &Lease{
 		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
-		grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
+		grantSeq: cmd.Seq, work: work, deadline: sentAt.Add(left),
 		grantedAt: time.Now(), timeLimit: timeLimitOf(cmd), limit: limitOf(g.res, sentAt),
 		// Keepalives may not cover a lease that was let go and claimed again, nor one that Do got and nobody has confirmed.
 		explicit: g.res.Renewed || cmd.GetClaimNext().GetConfirmMs() > 0 || cmd.GetClaim().GetConfirmMs() > 0,
@@ -273,13 +268,12 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 		duration = left
 	}
 	lease.duration.Store(int64(duration))
-	lease.ctx, lease.cancel = context.WithCancelCause(work)
 	lease.mu.Lock() // nobody may end it before it is complete
-	lease.timer = time.AfterFunc(lease.nextCheck(), lease.expire)
-	lease.stopFollow = context.AfterFunc(work, lease.LetGo)
+	lease.schedule()
 	l.b.add(lease)
 	l.mu.Lock()
 	l.leases[lease] = true
+	l.follow(lease)
 	l.mu.Unlock()
 	lease.mu.Unlock()
 	if !l.manual {
@@ -330,7 +324,7 @@ func (l *Lease) extend(deadline time.Time) {
 		return
 	}
 	l.deadline = deadline
-	l.timer.Reset(l.nextCheck())
+	l.schedule()
 }
 
 // wakeCheck is how soon a lease notices that the machine was suspended. Timers stand still meanwhile.
@@ -386,8 +380,8 @@ func (l *Lease) signal(e Ended) bool {
 		return false
 	}
 	first := l.loop.b.show(l.id) // before anybody acts on the loss and hears of it again
-	l.cancel(lossError(e.Cause))
-	close(l.lost)
+	l.endContext(lossError(e.Cause))
+	close(l.lostChannel())
 	if first {
 		l.loop.b.call(e)
 	}
@@ -410,7 +404,7 @@ func (l *Lease) finish() bool {
 	if !l.leave(leaseClosed, Ended{}) {
 		return false
 	}
-	l.cancel(ErrWorkEnded)
+	l.endContext(ErrWorkEnded)
 	return true
 }
 
@@ -422,12 +416,13 @@ func (l *Lease) leave(stage leaseStage, e Ended) bool {
 		return false
 	}
 	l.stage, l.ended = stage, e
-	l.timer.Stop()
-	stop := l.stopFollow
+	if l.timer != nil {
+		l.timer.Stop()
+	}
 	l.mu.Unlock()
-	stop()
 	l.loop.mu.Lock()
 	delete(l.loop.leases, l)
+	l.loop.unfollow(l)
 	l.loop.mu.Unlock()
 	l.loop.b.remove(l)
 	return true

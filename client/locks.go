@@ -57,7 +57,7 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 		endsWith = append(endsWith, item)
 	}
 	for _, lease := range endsWith {
-		context.AfterFunc(lease.ctx, func() { cancel(context.Cause(lease.ctx)) })
+		context.AfterFunc(lease.Context(), func() { cancel(context.Cause(lease.Context())) })
 	}
 	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil
 }
@@ -65,7 +65,7 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 // Lock takes paths for this item, as [Loop.Lock] does. The lock ends with the lease. Only a path that the loop
 // has also locked for another item, or for none, stays until it is unlocked or runs out.
 func (l *Lease) Lock(paths []string, wait time.Duration) (*Lock, *boardpb.Result, error) {
-	return l.loop.Lock(l.ctx, paths, LockOptions{Wait: wait, For: l.For()})
+	return l.loop.Lock(l.Context(), paths, LockOptions{Wait: wait, For: l.For()})
 }
 
 // Generation is the fencing token: it is above that of every lock that somebody else had on these paths.

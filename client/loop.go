@@ -27,12 +27,13 @@ type Loop struct {
 	granting sync.Mutex // two answers may carry the same grant, and must get the same Lease
 	gate     claimGate
 
-	mu     sync.Mutex
-	leases map[*Lease]bool
-	locks  map[string]uint64   // generations of the locks of phases that callers were given
-	letGo  []*boardpb.LeaseRef // not yet told to the server
-	ended  chan struct{}       // closed once the loop is known to have ended
-	over   bool
+	mu      sync.Mutex
+	leases  map[*Lease]bool
+	watches map[<-chan struct{}]*workWatch // by the Done channel of the work
+	locks   map[string]uint64              // generations of the locks of phases that callers were given
+	letGo   []*boardpb.LeaseRef            // not yet told to the server
+	ended   chan struct{}                  // closed once the loop is known to have ended
+	over    bool
 }
 
 // LoopOptions of OpenLoop.
@@ -105,7 +106,8 @@ func (b *Board) AttachLoop(id string) *Loop {
 }
 
 func newLoop(b *Board, id string) *Loop {
-	l := &Loop{b: b, id: id, win: newWindow(), leases: map[*Lease]bool{}, locks: map[string]uint64{}, ended: make(chan struct{})}
+	l := &Loop{b: b, id: id, win: newWindow(), leases: map[*Lease]bool{}, locks: map[string]uint64{}, ended: make(chan struct{}),
+		watches: map[<-chan struct{}]*workWatch{}}
 	l.writes = writes{c: b.c, send: l.apply}
 	return l
 }
@@ -146,6 +148,14 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 		}
 		return ans, err
 	}
+	if l.mayShare(ctx, cmd) {
+		return l.submitShared(ctx, work, cmd)
+	}
+	return l.submitAlone(ctx, work, cmd)
+}
+
+// submitAlone is submit for a command that does not wait and has a commit of its own.
+func (l *Loop) submitAlone(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	leave, err := l.gate.enter(ctx, claiming, claimedKeys(cmd)...)
 	if err != nil {
 		return answer{}, err

@@ -104,7 +104,7 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 			sent = int(known.GetOffset())
 		}
 	}
-	var unsent []*boardpb.Item
+	unsent := make([]*boardpb.Item, 0, max(len(list.order)-sent, 0))
 	found := map[string]bool{}
 	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
 	for _, i := range list.order[min(sent, len(list.order)):] {

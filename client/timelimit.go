@@ -38,7 +38,7 @@ func (l *Lease) setLimit(limit time.Time) {
 	defer l.mu.Unlock()
 	if l.stage == leaseLive {
 		l.limit = limit
-		l.timer.Reset(l.nextCheck())
+		l.schedule()
 	}
 }
 

@@ -158,7 +158,7 @@ func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure erro
 // endAll ends the attempts at some items of one loop in one commit.
 func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
 	return together(leases, end, func(part []*boardpb.WorkStep) (answer, error) {
-		ctx, cancel := w.callContext(closingTime)
+		ctx, cancel := w.closingContext()
 		defer cancel()
 		return leases[0].loop.finishSteps(ctx, part)
 	})

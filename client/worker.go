@@ -75,7 +75,8 @@ const partingTime = 3 * time.Second
 // with what fn returns, or fails it with fn's error. A result that the board does not accept fails
 // the item too, and one that is too large parks it, as a Permanent error does. An error that
 // RetryAfter made postpones the item without using up an attempt.
-// From feature level 2 on, each completion claims the next item in the same commit.
+// From feature level 2 on, each completion claims the next item in the same commit. From level 3 on,
+// slots that are ready at the same time share that commit.
 //
 // The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
 // loops and returns nil. fn's own context ends only when its lease is lost, its item is cancelled,
@@ -109,6 +110,9 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	working, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
 	w.working = working
+	parting, release := outlast(working, partingTime)
+	defer release()
+	w.parting = parting
 	go func() {
 		select {
 		case <-opts.Abort:
@@ -153,7 +157,9 @@ type worker struct {
 	claiming     context.Context // ends when no more items are to be claimed
 	stopClaiming context.CancelFunc
 	working      context.Context // ends when the work is aborted
-	noGrace      atomic.Bool     // calls end with working, not partingTime after it
+	parting      context.Context // ends partingTime after working
+	closing      atomic.Pointer[closingCalls]
+	noGrace      atomic.Bool // calls end with working, not partingTime after it
 
 	limitRefused refusedAt // a claim, for its attempt limit
 
@@ -271,10 +277,13 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	if !w.mayBegin(lease) {
 		return w.giveBack(lease, nil), nil
 	}
-	// An abort ends only fn's context: the lease is renewed until fn has returned.
-	ctx, cancel := context.WithCancelCause(lease.Context())
-	defer cancel(ErrWorkEnded)
-	defer context.AfterFunc(w.working, func() { cancel(ErrAborted) })()
+	ctx := lease.Context()
+	if w.opts.Abort != nil { // an abort ends only fn's context: the lease is renewed until fn has returned
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx)
+		defer cancel(ErrWorkEnded)
+		defer context.AfterFunc(w.working, func() { cancel(ErrAborted) })()
+	}
 	returned := false
 	defer func() {
 		if !returned {
@@ -355,19 +364,6 @@ func (w *worker) wakeIdleSlots() {
 	}
 }
 
-// outlast returns a context that ends d after its parent, or d from now if the parent has ended.
-func outlast(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
-	unhook := context.AfterFunc(parent, func() {
-		select {
-		case <-time.After(d):
-			cancel()
-		case <-ctx.Done():
-		}
-	})
-	return ctx, func() { unhook(); cancel() }
-}
-
 func (w *worker) close(loop *Loop) {
 	if loop == nil {
 		return
@@ -376,22 +372,5 @@ func (w *worker) close(loop *Loop) {
 	defer cancel()
 	if err := loop.Close(ctx); err != nil {
 		w.report(err)
-	}
-}
-
-// callContext bounds a call that a drain must not interrupt. An abort shortens it, and once the
-// cluster has left such a call unanswered, the remaining ones do not wait at all.
-func (w *worker) callContext(timeout time.Duration) (context.Context, context.CancelFunc) {
-	if w.noGrace.Load() {
-		return w.working, func() {}
-	}
-	parent, release := outlast(w.working, partingTime)
-	ctx, cancel := context.WithTimeout(parent, timeout)
-	return ctx, func() {
-		if parent.Err() != nil {
-			w.noGrace.Store(true)
-		}
-		cancel()
-		release()
 	}
 }

@@ -1,0 +1,48 @@
+package client
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// Most leases end within wakeCheck of their grant, and a timer for each would be a good part of what an item costs
+// the client. So one timer of the board makes the first check of all that need none sooner.
+
+// setTimer has expire run after d. Called with l.mu held.
+func (l *Lease) setTimer(d time.Duration) {
+	if l.timer == nil {
+		l.timer = time.AfterFunc(d, l.expire)
+	} else {
+		l.timer.Reset(d)
+	}
+}
+
+// schedule follows a change of the deadline or the limit. Called with l.mu held.
+func (l *Lease) schedule() {
+	if d := l.nextCheck(); d < wakeCheck || l.timer != nil {
+		l.setTimer(d)
+	}
+}
+
+// checkSoon has every lease of the board checked within wakeCheck. Called with b.mu held.
+func (b *Board) checkSoon() {
+	if !b.checking {
+		b.checking = true
+		time.AfterFunc(wakeCheck, b.checkNewLeases)
+	}
+}
+
+func (b *Board) checkNewLeases() {
+	b.mu.Lock()
+	b.checking = false
+	leases := slices.Collect(maps.Values(b.leases))
+	b.mu.Unlock()
+	for _, l := range leases {
+		l.mu.Lock()
+		if l.stage == leaseLive && l.timer == nil {
+			l.setTimer(0)
+		}
+		l.mu.Unlock()
+	}
+}

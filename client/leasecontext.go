@@ -1,0 +1,102 @@
+package client
+
+import "context"
+
+// Context is for the work: derived from the context the claim was made with, cancelled
+// with cause ErrLost when the lease is lost, with ErrWorkEnded when the work is over.
+// Test the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
+// The client notices a cancel or a forced release within 2 s, unless the loop is manual or attached.
+func (l *Lease) Context() context.Context {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.ctx != nil:
+	case l.cause != nil: // the lease ended before the work did
+		l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(l.work))
+		l.cancel(l.cause)
+	default:
+		l.ctx, l.cancel = context.WithCancelCause(l.work)
+	}
+	return l.ctx
+}
+
+// endContext cancels the lease's context, also if nobody has asked for it yet.
+func (l *Lease) endContext(cause error) {
+	l.mu.Lock()
+	cancel := l.cancel
+	if cancel == nil && l.work.Err() == nil {
+		l.cause = cause
+	}
+	l.mu.Unlock()
+	if cancel != nil {
+		cancel(cause)
+	}
+}
+
+// Lost is closed when the lease is lost; Ended then says how.
+func (l *Lease) Lost() <-chan struct{} { return l.lostChannel() }
+
+func (l *Lease) lostChannel() chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lost == nil {
+		l.lost = make(chan struct{})
+	}
+	return l.lost
+}
+
+// workWatch lets the leases of a loop go when the context of their work ends. Leases under the same
+// context share one, so a chain of completions and claims watches it only once.
+type workWatch struct {
+	leases int // guarded by Loop.mu
+	stop   func() bool
+}
+
+// follow is called with l.mu held.
+func (l *Loop) follow(lease *Lease) {
+	done := lease.work.Done()
+	if done == nil {
+		return
+	}
+	f := l.watches[done]
+	if f == nil {
+		f = l.newWorkWatch(lease.work)
+	}
+	f.leases++
+	lease.watch = f
+}
+
+func (l *Loop) newWorkWatch(work context.Context) *workWatch {
+	f := &workWatch{}
+	l.watches[work.Done()] = f
+	f.stop = context.AfterFunc(work, func() {
+		l.mu.Lock()
+		l.forget(work, f) // a later grant under this context gets a new one, which lets it go at once
+		held := l.held()
+		l.mu.Unlock()
+		for _, lease := range held {
+			if lease.watch == f {
+				lease.LetGo()
+			}
+		}
+	})
+	return f
+}
+
+// unfollow is called with l.mu held.
+func (l *Loop) unfollow(lease *Lease) {
+	f := lease.watch
+	if f == nil {
+		return
+	}
+	if f.leases--; f.leases == 0 {
+		f.stop()
+		l.forget(lease.work, f)
+	}
+}
+
+func (l *Loop) forget(work context.Context, f *workWatch) {
+	if l.watches[work.Done()] == f {
+		delete(l.watches, work.Done())
+	}
+}

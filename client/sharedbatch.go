@@ -1,0 +1,286 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Claims of the next item, alone or with a completion, share a commit when the loops of one Board make many at
+// once. A few calls are in flight, and those that arrive meanwhile go together as soon as one is answered.
+const (
+	// fewCalls may be in flight, alone or as steps, before further calls gather. So a small worker never waits,
+	// and a large one has one batch in flight, which costs the least.
+	fewCalls = 4
+	// maxSharedSteps go at once, so that the client and the nodes work at the same time for a very large worker.
+	maxSharedSteps = 128
+	// slowAfter is how long calls in flight keep others waiting. It bounds what a lost answer, a slow hook or a
+	// distant cluster adds to another caller's time.
+	slowAfter = 20 * time.Millisecond
+)
+
+const (
+	// maxSharedResult is the largest result that shares a commit. A larger one gains nothing and would slow the others.
+	maxSharedResult = 16 << 10
+	maxSharedBytes  = 256 << 10 // of a batch, which then goes at once
+)
+
+// The numbers of WorkBatch.steps, and of the fields of a WorkStep.
+const (
+	stepsField         = 1
+	stepLoopField      = 1
+	stepCompleteField  = 2
+	stepClaimNextField = 5
+)
+
+// appendStep encodes a command that mayShare as one of WorkBatch.steps.
+func appendStep(b []byte, cmd *boardpb.Command) ([]byte, error) {
+	field, op := protowire.Number(stepCompleteField), proto.Message(cmd.GetComplete())
+	if next := cmd.GetClaimNext(); next != nil {
+		field, op = stepClaimNextField, next
+	}
+	size := proto.Size(op)
+	whole := protowire.SizeTag(stepLoopField) + protowire.SizeBytes(len(cmd.Loop)) + protowire.SizeTag(field) + protowire.SizeBytes(size)
+	b = protowire.AppendVarint(protowire.AppendTag(b, stepsField, protowire.BytesType), uint64(whole))
+	b = protowire.AppendString(protowire.AppendTag(b, stepLoopField, protowire.BytesType), cmd.Loop)
+	b = protowire.AppendVarint(protowire.AppendTag(b, field, protowire.BytesType), uint64(size))
+	return proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(b, op)
+}
+
+// sharing gathers the calls of one Board.
+type sharing struct {
+	mu        sync.Mutex
+	inFlight  int       // calls
+	era       uint64    // rises when the calls in flight are found slow, and no longer count
+	lastSent  time.Time // of a call that counts
+	gathering *sharedBatch
+	buffers   sync.Pool // of *[]byte, for the steps of a batch
+}
+
+// flight is some calls that were counted as in flight together.
+type flight struct {
+	era   uint64
+	calls int
+}
+
+// sharedBatch is one work_batch for the calls of several loops. Its identity is a key and not a seq, so
+// that no loop's end or floor decides about the steps of the others.
+type sharedBatch struct {
+	encoded *[]byte // the steps; a caller that leaves may change its result afterwards
+	steps   int
+	timer   *time.Timer
+
+	tried chan struct{} // closed once a call's usual time has brought an answer or none
+	lost  error         // set before tried closes, if the outcome is unknown
+
+	settled chan struct{} // closed once ans and err are final
+	ans     answer
+	err     error
+	alone   *flight // if set, the only step goes alone, and its caller lands this
+}
+
+// mayShare tells whether a command can be a step of a shared batch without its caller noticing. It must be one that
+// the client would send again after its caller has left, because a batch is.
+func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
+	if op := cmd.GetComplete(); cmd.GetClaimNext() == nil && (op.GetNext() == nil || len(op.Result) > maxSharedResult) {
+		return false
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*firstTry { // it needs shorter tries than a batch makes
+		return false
+	}
+	// Another process may renew a manual loop, and would keep a grant alive that this one never heard of.
+	return !l.manual && l.c.node == nil && ctx.Err() == nil && !l.b.notBatched.recent() &&
+		stringFrom(ctx, identityKey) == "" && stringFrom(ctx, callIDKey) == ""
+}
+
+// submitShared is submit for a command that mayShare.
+func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+	batch, i, own := l.b.join(cmd)
+	if batch == nil {
+		defer l.b.landed(own)
+		return l.submitAlone(ctx, work, cmd)
+	}
+	if err := batch.await(ctx); err != nil {
+		l.tidyUp(func() {
+			if <-batch.settled; batch.err == nil {
+				res := batch.ans.step(i).result
+				l.answeredInBatch(res)
+				l.giveBackAll(granted(cmd, res), nil)
+			}
+		})
+		return answer{}, err
+	}
+	if batch.err != nil {
+		if batch.alone != nil {
+			defer l.b.landed(*batch.alone)
+		}
+		// A caller with a deadline goes on trying until then.
+		if _, patient := ctx.Deadline(); errors.Is(batch.err, errOneByOne) || patient && !errors.Is(batch.err, ErrUnknown) {
+			return l.submitAlone(ctx, work, cmd)
+		}
+		return answer{}, ownCopy(batch.err)
+	}
+	ans := batch.ans.step(i)
+	l.answeredInBatch(ans.result)
+	switch res := ans.result; {
+	case res.Field == boardpb.FieldAnswerFull:
+		return l.submitAlone(ctx, work, cmd)
+	case len(res.Results) > 0 && res.Results[0].Field == boardpb.FieldAnswerFull:
+		res.Results = nil // as from a cluster that cannot claim with a completion, so the caller claims again
+	}
+	ans.leases = l.adopt(work, cmd, ans)
+	return ans, nil
+}
+
+// ownCopy gives each caller of a batch an error that it may change.
+func ownCopy(err error) error {
+	return &Error{Result: resultOf(err), cause: errors.Unwrap(err)}
+}
+
+// await returns nil once the batch is settled, or the error of a caller who cannot wait for that.
+func (s *sharedBatch) await(ctx context.Context) error {
+	select {
+	case <-s.tried:
+		if s.lost == nil {
+			return nil
+		}
+		if _, patient := ctx.Deadline(); !patient {
+			return ownCopy(s.lost)
+		}
+		select {
+		case <-s.settled:
+			return nil
+		case <-ctx.Done():
+		}
+	case <-ctx.Done():
+	}
+	return unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, ctx.Err(), "the call ended before its answer came: %v", ctx.Err())
+}
+
+// join makes a command step i of the batch that gathers. Without a batch, the caller sends it alone and then calls landed.
+func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own flight) {
+	s := &b.sharing
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if batch = s.gathering; batch == nil {
+		if time.Since(s.lastSent) >= slowAfter {
+			s.writeOff()
+		}
+		if s.inFlight < fewCalls {
+			return nil, 0, s.takeOff(1)
+		}
+		batch = b.newSharedBatch()
+	}
+	encoded, err := appendStep(*batch.encoded, cmd)
+	if err != nil || len(encoded)-len(*batch.encoded) > 2*maxSharedResult { // alone, it gets the refusal that says why
+		return nil, 0, s.takeOff(1)
+	}
+	*batch.encoded = encoded
+	if batch.steps++; batch.steps == maxSharedSteps || len(encoded) >= maxSharedBytes {
+		b.sendGathered()
+	}
+	return batch, batch.steps - 1, flight{}
+}
+
+// newSharedBatch is called with sharing.mu held.
+func (b *Board) newSharedBatch() *sharedBatch {
+	s := &b.sharing
+	batch := &sharedBatch{tried: make(chan struct{}), settled: make(chan struct{})}
+	if batch.encoded, _ = s.buffers.Get().(*[]byte); batch.encoded == nil {
+		batch.encoded = new([]byte)
+	}
+	*batch.encoded = (*batch.encoded)[:0]
+	batch.timer = time.AfterFunc(slowAfter-time.Since(s.lastSent), func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.gathering == batch {
+			s.writeOff()
+			b.sendGathered()
+		}
+	})
+	s.gathering = batch
+	return batch
+}
+
+// writeOff stops counting the calls in flight. Called with s.mu held.
+func (s *sharing) writeOff() { s.inFlight, s.era = 0, s.era+1 }
+
+// takeOff counts calls as in flight. Called with s.mu held.
+func (s *sharing) takeOff(calls int) flight {
+	s.inFlight, s.lastSent = s.inFlight+calls, time.Now()
+	return flight{s.era, calls}
+}
+
+// landed gives the places of calls that have ended to those that have gathered.
+func (b *Board) landed(f flight) {
+	s := &b.sharing
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f.era != s.era {
+		return
+	}
+	if s.inFlight -= f.calls; s.gathering != nil && s.inFlight < fewCalls {
+		b.sendGathered()
+	}
+}
+
+// sendGathered is called with sharing.mu held.
+func (b *Board) sendGathered() {
+	s := &b.sharing
+	batch := s.gathering
+	s.gathering = nil
+	batch.timer.Stop()
+	if batch.steps == 0 {
+		return
+	}
+	f := s.takeOff(batch.steps)
+	if batch.steps == 1 {
+		batch.alone = &f
+		s.buffers.Put(batch.encoded)
+	} else if b.c.start(func() { b.sendShared(batch, f) }) {
+		return
+	}
+	batch.err = errOneByOne
+	close(batch.settled)
+	close(batch.tried)
+}
+
+// sendShared sends a batch. If the answer is lost, it asks until it knows or the client closes, because
+// keepalives would hold for ever what the batch was granted.
+func (b *Board) sendShared(batch *sharedBatch, f flight) {
+	key, release := b.c.ReserveKey()
+	defer release()
+	defer b.sharing.buffers.Put(batch.encoded)
+	op := &boardpb.WorkBatch{}
+	op.ProtoReflect().SetUnknown(*batch.encoded) // protobuf sends these bytes as they are
+	cmd := &boardpb.Command{IdempotencyKey: key, Op: &boardpb.Command_WorkBatch{WorkBatch: op}}
+	ans, err := b.submit(b.c.ctx, cmd)
+	if !errors.Is(err, ErrUnknown) {
+		batch.ans, batch.err = ans, b.judgeBatch(ans, err, batch.steps)
+		close(batch.settled)
+		close(batch.tried)
+		runtime.Gosched() // callers who come right back join the next batch, and do not have to wait for the one after it
+		b.landed(f)
+		return
+	}
+	b.landed(f)
+	batch.lost, batch.err = err, err
+	close(batch.tried)
+	defer close(batch.settled)
+	for n := 0; errors.Is(err, ErrUnavailable) || errors.Is(err, ErrLimitRequests); n++ {
+		if b.c.rest(b.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
+			return
+		}
+		ans, err = b.resubmit(b.c.ctx, cmd)
+	}
+	if err == nil && !hidesEarlierTries(cmd, ans.result) {
+		batch.ans, batch.err = ans, b.judgeBatch(ans, nil, batch.steps)
+	}
+}

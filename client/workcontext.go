@@ -1,0 +1,66 @@
+package client
+
+import (
+	"context"
+	"time"
+)
+
+// outlast returns a context that ends d after its parent, or d from now if the parent has ended.
+func outlast(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	unhook := context.AfterFunc(parent, func() {
+		select {
+		case <-time.After(d):
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { unhook(); cancel() }
+}
+
+// callContext bounds a call that a drain must not interrupt. An abort shortens it, and once the
+// cluster has left such a call unanswered, the remaining ones do not wait at all.
+func (w *worker) callContext(timeout time.Duration) (context.Context, context.CancelFunc) {
+	if w.noGrace.Load() {
+		return w.working, func() {}
+	}
+	parent, release := outlast(w.working, partingTime)
+	ctx, cancel := context.WithTimeout(parent, timeout)
+	return ctx, func() {
+		if parent.Err() != nil {
+			w.noGrace.Store(true)
+		}
+		cancel()
+		release()
+	}
+}
+
+// closingCalls is the context of all calls that begin to end a lease at about the same time. One for each
+// call would take a third of an item's allocations.
+type closingCalls struct {
+	ctx    context.Context
+	cancel context.CancelFunc // is not needed: ctx ends by its deadline, or with the worker
+	done   func()
+	madeAt time.Time
+}
+
+// closingSharedFor is how much of closingTime a call can lose by sharing its context.
+const closingSharedFor = 100 * time.Millisecond
+
+// closingContext is callContext(closingTime).
+func (w *worker) closingContext() (context.Context, context.CancelFunc) {
+	if w.noGrace.Load() || w.working.Err() != nil {
+		return w.callContext(closingTime)
+	}
+	c := w.closing.Load()
+	if c == nil || time.Since(c.madeAt) > closingSharedFor {
+		c = &closingCalls{madeAt: time.Now(), done: func() {
+			if w.parting.Err() != nil {
+				w.noGrace.Store(true)
+			}
+		}}
+		c.ctx, c.cancel = context.WithTimeout(w.parting, closingTime)
+		w.closing.Store(c)
+	}
+	return c.ctx, c.done
+}
