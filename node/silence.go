@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"raftboard/internal/concurrent"
 )
 
 // The library replaces a silent leader late. A follower looks only every one to two heartbeat timeouts, and the
@@ -64,7 +62,9 @@ func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 	hearing, listen := &n.transport.hearing, n.cfg.Timing.listenFor()
 	for step := listen; ; {
 		began := time.Now()
-		if concurrent.Sleep(ctx, step) != nil {
+		select {
+		case <-time.After(step):
+		case <-ctx.Done():
 			return false
 		}
 		switch slept, quiet := time.Since(began), hearing.quiet(); {
