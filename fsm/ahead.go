@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"github.com/hashicorp/raft"
-
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -36,24 +34,17 @@ type lookahead struct {
 	hasher  state.BodyHasher
 }
 
-func worthPreparing(logs []*raft.Log) bool {
-	bytes := 0
-	for _, l := range logs {
-		bytes += len(l.Data)
-	}
-	return len(logs) >= aheadEntries && bytes >= aheadBytes
-}
-
-// start sends one prepared entry for each log entry. The caller must receive and release them all.
-func (a *lookahead) start(logs []*raft.Log) <-chan *preparedEntry {
+// start sends one prepared entry for the data of each log entry, which is nil if it holds no commands. The caller must
+// receive and release them all.
+func (a *lookahead) start(logs [][]byte) <-chan *preparedEntry {
 	for len(a.entries) < len(logs) {
 		a.entries = append(a.entries, new(preparedEntry))
 	}
 	ready := make(chan *preparedEntry, len(logs))
 	go func() {
-		for i, l := range logs {
-			if l.Type == raft.LogCommand {
-				a.entries[i].prepare(l.Data, &a.hasher)
+		for i, data := range logs {
+			if data != nil {
+				a.entries[i].prepare(data, &a.hasher)
 			}
 			ready <- a.entries[i]
 		}

@@ -112,10 +112,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
 	last := f.view.Load()
 	f.machine.alone, f.machine.traced = f.opts.Unheard != nil && f.opts.Unheard(), f.opts.Trace != nil
-	var ahead <-chan *preparedEntry
-	if f.machine.alone && !f.machine.traced && worthPreparing(logs) { // a leader has no idle core, and a trace keeps the commands
-		ahead = f.ahead.start(logs[1:])
-	}
+	ahead := f.prepareAhead(logs)
 	for i, l := range logs {
 		planted.Point("apply-before")
 		if i > 0 && ahead != nil {
@@ -134,6 +131,23 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	return answers
+}
+
+// prepareAhead starts to prepare all entries but the first, or returns nil where that gains nothing.
+func (f *FSM) prepareAhead(logs []*raft.Log) <-chan *preparedEntry {
+	if len(logs) < aheadEntries || !f.machine.alone || f.machine.traced { // a leader has no idle core, and a trace keeps the commands
+		return nil
+	}
+	data, bytes := make([][]byte, len(logs)), 0
+	for i, l := range logs {
+		if l.Type == raft.LogCommand {
+			data[i], bytes = l.Data, bytes+len(l.Data)
+		}
+	}
+	if bytes < aheadBytes {
+		return nil
+	}
+	return f.ahead.start(data[1:])
 }
 
 // apply takes an entry, with what was prepared of it or nil.
