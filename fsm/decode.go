@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // decode makes a batch of an entry's bytes. What most entries are full of is read by hand, and gives the
@@ -30,12 +31,12 @@ type decoder struct {
 	actorBytes []byte
 	actor      *boardpb.Actor
 	board      string
-	loop       string
 	life       string // the incarnation of the board
 	commands   []*boardpb.Command
 	room       []*slot
 	used       int // of them
 	steps      stepDecoder
+	posts      postDecoder
 }
 
 // slot is the memory of one command of the most frequent kinds.
@@ -82,6 +83,7 @@ func (d *decoder) release() {
 		}
 	}
 	d.steps.release()
+	d.posts.release()
 	clear(d.commands)
 	if d.used = 0; len(d.room) > slotsKept {
 		d.room, d.commands = slices.Clone(d.room[:slotsKept]), nil // and the others go
@@ -135,7 +137,7 @@ func (d *decoder) command(b []byte, s *slot) bool {
 		case f.is(2, protowire.BytesType):
 			c.Actor, ok = d.caller(f.bytes)
 		case f.is(3, protowire.BytesType):
-			c.Loop, ok = same(&d.loop, f.bytes)
+			c.Loop, ok = d.steps.loop(f.bytes)
 		case f.is(4, protowire.VarintType):
 			c.Seq = f.number
 		case f.is(5, protowire.VarintType):
@@ -148,6 +150,13 @@ func (d *decoder) command(b []byte, s *slot) bool {
 			c.Incarnation, ok = same(&d.life, f.bytes)
 		case f.is(9, protowire.VarintType):
 			c.Entropy = f.number
+		case f.is(53, protowire.BytesType):
+			ok = d.posts.txn(f.bytes, c)
+		case f.is(64, protowire.BytesType):
+			s.done.op.Complete, c.Op = &s.done.complete, &s.done.op
+			ok = s.done.decode(f.bytes, &d.steps.keys)
+		case f.is(70, protowire.BytesType):
+			ok = d.posts.enqueue(f.bytes, c)
 		case f.is(72, protowire.BytesType):
 			c.Op, ok = &s.work.op, d.steps.batch(f.bytes, &s.work)
 		case f.kind == protowire.BytesType && f.num != 9:
@@ -192,9 +201,6 @@ func (s *slot) op(num protowire.Number, b []byte) bool {
 		o := &boardpb.Command_Release{Release: &boardpb.Release{}}
 		c.Op = o
 		return proto.Unmarshal(b, o.Release) == nil
-	case 64:
-		s.done.op.Complete, c.Op = &s.done.complete, &s.done.op
-		return s.done.decode(b)
 	}
 	return false
 }
@@ -256,12 +262,12 @@ func decodeAppend(b []byte, o *boardpb.Append) bool {
 	})
 }
 
-func (c *completion) decode(b []byte) bool {
+func (c *completion) decode(b []byte, keys *state.Texts) bool {
 	o := &c.complete
 	return inOrder(b, func(f field) (ok bool) {
 		switch ok = true; {
 		case f.is(1, protowire.BytesType):
-			o.Key, ok = text(f.bytes)
+			o.Key, ok = keys.Of(f.bytes), utf8.Valid(f.bytes)
 		case f.is(2, protowire.VarintType):
 			o.Generation = f.number
 		case f.is(3, protowire.BytesType):

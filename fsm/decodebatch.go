@@ -24,11 +24,12 @@ type stepSlot struct {
 	done       completion
 }
 
-// stepDecoder holds the memory of the steps of an entry, and the ids of the loops that steps named lately.
+// stepDecoder holds the memory of the steps of an entry, and the ids of the loops that were named lately.
 type stepDecoder struct {
 	room  []*stepSlot
 	list  []*boardpb.WorkStep // the steps in use; each batch has a part of it
 	loops map[string]string
+	keys  state.Texts // of completions: the state has its own copy of those
 }
 
 // loopsKept bounds the ids that a stepDecoder remembers.
@@ -61,7 +62,7 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 			s.step.Loop, ok = d.loop(f.bytes)
 		case f.is(2, protowire.BytesType):
 			s.opComplete.Complete, s.step.Op = &s.done.complete, &s.opComplete
-			ok = s.done.decode(f.bytes)
+			ok = s.done.decode(f.bytes, &d.keys)
 		case f.is(5, protowire.BytesType) && s.step.Op == nil:
 			s.opClaim.ClaimNext, s.step.Op = &s.done.next, &s.opClaim
 			ok = s.done.decodeNext(f.bytes)
@@ -70,7 +71,7 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 	})
 }
 
-// loop is text for an id that mostly came before: each slot of a worker names its own in every batch.
+// loop is text for an id that mostly came before: each slot of a worker names its own in every command or batch.
 func (d *stepDecoder) loop(b []byte) (string, bool) {
 	if id, known := d.loops[string(b)]; known {
 		return id, true

@@ -16,13 +16,13 @@ func ClaimAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result, un
 		}
 	}
 	next.Rev = x.PendingRev()
-	r.Results = []*boardpb.Result{Explain(next)}
+	r.Results = x.NewResultList(Explain(next))
 }
 
 // admitNext checks the form and the scope of the claim. Check and MayAct leave that out, because they
 // would refuse the completion too.
 func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Result) {
-	p, why := state.ParsePattern(o.Pattern)
+	p, why := x.ClaimPattern(o.Pattern)
 	switch {
 	case why != "":
 		return p, bad("pattern", "pattern %+q: %s", clip(o.Pattern), why)
@@ -36,7 +36,7 @@ func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Resu
 // grantNext is nextNow in a commit that has already changed items. The queues and their counts do not
 // show those changes yet, so its timeout has no counts.
 func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool) *boardpb.Result {
-	spaces, r := leasedSpaces(x.Schema(), p)
+	spaces, r := claimedSpaces(x, p)
 	if r != nil {
 		return r
 	}
@@ -68,7 +68,7 @@ func keepNext(k *boardpb.Kept, next *boardpb.Result) {
 // recallComplete rebuilds the answer to a completion, and to its claim from what keepNext stored.
 func recallComplete(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	o := x.Command().GetComplete()
-	r.ResultRef = resultRef(o, r.Version)
+	r.ResultRef = resultRef(x, o, r.Version)
 	if o.Next == nil || k.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return
 	}

@@ -70,6 +70,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		}
 		tally.Posted++
 		out.Key, out.Version = r.Key, r.Version
+		x.ReuseResult(r)
 	}
 	progress.save(x, len(o.Items))
 	return out
@@ -218,7 +219,8 @@ func checkOrder(item *boardpb.Item) *boardpb.Result {
 		r.Hint = "post items in between that each need a part of them, and let this one need those"
 		return r
 	}
-	sorted := slices.Sorted(slices.Values(item.Needs))
+	sorted := slices.Clone(item.Needs)
+	slices.Sort(sorted)
 	for i, key := range sorted {
 		switch why := state.CheckKey(key); {
 		case why != "":

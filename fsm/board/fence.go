@@ -140,10 +140,10 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	}
 	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
 	next.FreeTMs, next.LetGo, next.MaxAttempts, next.TimeLimitMs = 0, false, 0, 0
-	next.Previous = append([]*boardpb.Previous{{
+	*x.AddPrevious(next) = boardpb.Previous{
 		Owner: l.Owner, Loop: l.Loop, Generation: l.Generation, EndedBy: cause, Reason: reason,
 		PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted, EndedTMs: x.T(), EndedWallMs: x.Wall(),
-	}}, l.Previous[:min(len(l.Previous), state.MaxPrevious-1)]...)
+	}
 	next.PartialRefs, next.PartialOmitted = nil, 0
 	if planted.Bug("M31") && x.Key(l.Key).Deleted() { // the bug: with the item goes its number
 		next.Generation = 0
@@ -252,5 +252,9 @@ func checkPartial(x *state.Txn, ref *boardpb.LeaseRef) *boardpb.Result {
 
 // refOf names one version of a key.
 func refOf(key string, version uint64) string {
-	return string(strconv.AppendUint(append(make([]byte, 0, 96), key+"@"...), version, 10))
+	return string(appendRef(make([]byte, 0, 96), key, version))
+}
+
+func appendRef(b []byte, key string, version uint64) []byte {
+	return strconv.AppendUint(append(append(b, key...), '@'), version, 10)
 }

@@ -341,7 +341,7 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	} else {
 		l = x.Lease(o.Key)
 	}
-	*out = boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, Version: out.Version, ResultRef: resultRef(o, out.Version)}
+	*out = boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, Version: out.Version, ResultRef: resultRef(x, o, out.Version)}
 	to := done
 	if x.Key(o.Key).Deleted() {
 		to = free // its holder deleted the item: posting it again is new work
@@ -357,11 +357,11 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 }
 
 // resultRef names where the result of an item went; version 0 is no result.
-func resultRef(o *boardpb.Complete, version uint64) string {
+func resultRef(x *state.Txn, o *boardpb.Complete, version uint64) string {
 	if version == 0 {
 		return ""
 	}
-	return refOf(cmp.Or(o.ResultsKey, o.Key), version)
+	return x.ShortText(appendRef(make([]byte, 0, 96), cmp.Or(o.ResultsKey, o.Key), version))
 }
 
 // resultsAllowed: a result goes to an owned key of the caller.

@@ -10,8 +10,8 @@ import (
 
 // nextNow grants the most urgent ready item of a pattern: picking and granting are one operation.
 func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
-	p, _ := state.ParsePattern(o.Pattern) // checked before
-	spaces, r := leasedSpaces(x.Schema(), p)
+	p, _ := x.ClaimPattern(o.Pattern) // checked before
+	spaces, r := claimedSpaces(x, p)
 	if r != nil {
 		return r
 	}
@@ -69,6 +69,14 @@ func scanNext(x *state.Txn, o *boardpb.ClaimNext, p state.Pattern, spaces []*sta
 		}
 	}
 	return nothing(x, p, spaces, q.at)
+}
+
+// claimedSpaces is leasedSpaces for the pattern of a claim, which mostly came before.
+func claimedSpaces(x *state.Txn, p state.Pattern) ([]*state.Space, *boardpb.Result) {
+	if spaces := x.ClaimedSpaces(p); len(spaces) > 0 {
+		return spaces, nil
+	}
+	return leasedSpaces(x.Schema(), p)
 }
 
 // leasedSpaces are the leased namespaces that a pattern meets, or the refusal.

@@ -149,7 +149,7 @@ func recallTxn(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			size = spare(grant, size)
 			r.Results = append(r.Results, grant)
 		case one == nil:
-			r.Results = append(r.Results, recallOne(op, numbers[0]))
+			r.Results = append(r.Results, recallOne(x, op, numbers[0]))
 		case one.GetPost() != nil:
 			r.Results = append(r.Results, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: state.MessageKey(numbers[0]), Version: numbers[0]})
 		default:
@@ -177,14 +177,14 @@ func wroteFile(one *boardpb.Command, number, n uint64) *boardpb.Result {
 }
 
 // recallOne rebuilds the answer to one operation of a txn.
-func recallOne(member *boardpb.TxnOp, number uint64) *boardpb.Result {
+func recallOne(x *state.Txn, member *boardpb.TxnOp, number uint64) *boardpb.Result {
 	d, op := operationOf(member.GetOp())
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: d.key(op), Version: number}
 	if g, ok := op.(interface{ GetGeneration() uint64 }); ok {
 		r.Generation = g.GetGeneration()
 	}
 	if o, ok := op.(*boardpb.Complete); ok {
-		r.ResultRef = resultRef(o, number)
+		r.ResultRef = resultRef(x, o, number)
 	}
 	return r
 }

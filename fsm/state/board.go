@@ -43,15 +43,12 @@ type board struct {
 		key   string
 		space *Space
 	}
-	unpacked struct { // the lease that was asked for last, for the same reason
-		from  *packed
-		lease *boardpb.Lease
-	}
-	holdings btree.Set[string]         // loop NUL own-expiry key, of live leases
+	keys     *keyDirectory
+	holdings sortedList[holding]
 	current  order                     // what the keys hold now, by rev
 	authors  authors                   // of those items
-	old      *btree.BTreeG[replaced]   // versions of set-like keys and earlier states
-	named    *btree.BTreeG[replaced]   // those versions that items name, which old leaves out
+	old      sortedList[replaced]      // versions of set-like keys and earlier states
+	named    sortedList[replaced]      // those versions that items name, which old leaves out
 	citing   btree.Set[string]         // cited NUL citing: refs
 	shared   *btree.Set[string]        // the copy of citing that Views hold; nil: it has changed
 	idle     btree.Set[string]         // marks that nothing kept needs: see followMark
@@ -59,7 +56,7 @@ type board struct {
 	talked   *btree.Set[string]        // the copy of said that Views hold; nil: it has changed
 	paths    btree.Map[string, uint64] // of the files there are, to their numbers
 	tombs    btree.Set[string]         // rev key: keys of which only numbers are left
-	due      *btree.BTreeG[Deadline]   // of leases and delays of this board
+	due      sortedList[Deadline]      // of leases and delays of this board
 	idem     idemOrder
 	nonces   map[string]string // principal NUL nonce → loop that lives
 	active   btree.Set[string] // principal NUL loop, of those that are not silent either
@@ -125,13 +122,13 @@ func newBoard(s *State, name string) *board {
 		idem:    newIdemOrder(),
 		nonces:  map[string]string{},
 		authors: newAuthors(),
-		due:     newDeadlines(),
-		old:     newReplaced(),
-		named:   newReplaced(),
+		keys:    &keyDirectory{all: map[string]*keyRecords{}, meter: s.meter},
 	}
 	for i, t := range tables {
 		b.tables[i] = t.create(s)
 	}
+	entryTable.on(b).keys, entryTable.on(b).part = b.keys, entriesOf
+	leaseTable.on(b).keys, leaseTable.on(b).part = b.keys, leaseOf
 	return b
 }
 
@@ -158,28 +155,34 @@ func numberKey(n uint64) string { return revKey(n, "") }
 type replaced struct {
 	by      uint64 // a rev
 	version uint64
-	key     string
+	key     *string // see keyRef
 }
 
 func (r replaced) before(o replaced) bool {
 	if r.by != o.by {
 		return r.by < o.by
 	}
-	return r.version < o.version || r.version == o.version && r.key < o.key
-}
-
-func newReplaced() *btree.BTreeG[replaced] {
-	return btree.NewBTreeGOptions(replaced.before, btree.Options{NoLocks: true})
+	return r.version < o.version || r.version == o.version && *r.key < *o.key
 }
 
 func splitRevKey(rk string) (uint64, string) {
 	return binary.BigEndian.Uint64([]byte(rk[:8])), rk[8:]
 }
 
-func holdings(loop string) string { return loop + "\x00" }
+// holding is a live lease among those of its loop, by its own expiry.
+type holding struct {
+	loop    string
+	expires uint64
+	key     string
+}
 
-func holding(l *boardpb.Lease) string {
-	return holdings(l.Loop) + revKey(uint64(l.ExpiresTMs), l.Key)
+func holdingOf(l *boardpb.Lease) holding { return holding{l.Loop, uint64(l.ExpiresTMs), l.Key} }
+
+func (h holding) before(o holding) bool {
+	if order := strings.Compare(h.loop, o.loop); order != 0 {
+		return order < 0
+	}
+	return h.expires < o.expires || h.expires == o.expires && h.key < o.key
 }
 
 func (b *board) setSettings(settings *boardpb.BoardSettings, schema *Schema, version uint64) {
@@ -321,7 +324,7 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 		}
 		return true
 	})
-	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).scan(func(key string, r *Record[storedLease]) bool {
 		l := r.newest().now.lease()
 		if IsLock(key) {
 			return true // a lock is in no namespace

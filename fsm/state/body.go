@@ -34,6 +34,7 @@ func (e *encoder) anyBody(c *boardpb.Command) {
 func (e *encoder) body(c *boardpb.Command) bool {
 	switch o := c.Op.(type) {
 	case *boardpb.Command_Set:
+		e.u64(50)
 		e.set(o.Set)
 	case *boardpb.Command_Append:
 		e.append(o.Append)
@@ -53,6 +54,10 @@ func (e *encoder) body(c *boardpb.Command) bool {
 	case *boardpb.Command_Complete:
 		e.u64(64)
 		e.complete(o.Complete)
+	case *boardpb.Command_Enqueue:
+		e.enqueue(o.Enqueue)
+	case *boardpb.Command_Txn:
+		e.txn(o.Txn)
 	case *boardpb.Command_WorkBatch:
 		e.u64(72)
 		e.workBatch(o.WorkBatch)
@@ -63,8 +68,54 @@ func (e *encoder) body(c *boardpb.Command) bool {
 	return true
 }
 
+func (e *encoder) enqueue(o *boardpb.Enqueue) {
+	e.u64(70)
+	e.numberField(1, uint64(len(o.Items)))
+	for _, item := range o.Items {
+		e.textField(1, item.Key)
+		e.bytesField(2, item.Value)
+		if item.Priority != nil {
+			e.u64(3)
+			e.u64(uint64(*item.Priority))
+		}
+		e.signedField(4, item.DelayMs)
+		e.textsField(5, item.Needs)
+		e.numberField(6, uint64(item.ExpectedDependents))
+		e.textField(7, item.Source)
+		e.textField(8, item.Summary)
+		e.textsField(9, item.Cites)
+		e.textField(10, item.Assignee)
+		e.textsField(11, item.After)
+		e.u64(0)
+	}
+	e.flagField(2, o.SkipExisting)
+	if o.Backlog != nil {
+		e.u64(3)
+		e.message(o.Backlog, nil)
+	}
+	e.refField(4, o.Fence)
+}
+
+func (e *encoder) txn(o *boardpb.Txn) {
+	e.u64(53)
+	e.numberField(1, uint64(len(o.Guards)))
+	for _, guard := range o.Guards {
+		e.message(guard, nil)
+	}
+	e.numberField(2, uint64(len(o.Ops)))
+	for _, op := range o.Ops {
+		if op.GetSet() == nil {
+			e.message(op, nil)
+			continue
+		}
+		e.u64(1)
+		e.set(op.GetSet())
+		e.u64(0)
+		e.u64(0)
+	}
+}
+
 func (e *encoder) set(o *boardpb.Set) {
-	e.u64(50)
 	e.textField(1, o.Key)
 	e.bytesField(2, o.Value)
 	e.numberField(3, o.IfVersion)

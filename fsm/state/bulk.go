@@ -1,7 +1,5 @@
 package state
 
-import "github.com/tidwall/btree"
-
 // A recount collects what belongs into the large orders of a board, sorts it, and builds each order from its beginning
 // to its end. That needs nothing else of the board, so it can run on another core.
 
@@ -88,16 +86,15 @@ func (l *replacedList) add(r replaced) {
 
 func (l *replacedList) at(i int) *replaced { return &l.pieces[i/replacedPiece][i%replacedPiece] }
 
-func (l *replacedList) order(m *meter) *btree.BTreeG[replaced] {
+func (l *replacedList) order(m *meter) (sorted sortedList[replaced]) {
 	places := make([]atRev[int], l.count)
 	for i := range places {
 		m.spendLittle(i)
 		places[i] = atRev[int]{l.at(i).by, i}
 	}
-	tree := newReplaced()
 	for _, place := range byRev(places, m) {
 		m.spend(1)
-		tree.Load(*l.at(place.value)) // it finds the place of one that is not the last of its rev
+		sorted.Set(*l.at(place.value)) // it finds the place of one that is not the last of its rev
 	}
-	return tree
+	return sorted
 }

@@ -17,19 +17,8 @@ func copyLoop(to, l *boardpb.Loop) *boardpb.Loop {
 	return to
 }
 
-// CloneLoop copies a loop that this Txn will put, into one that nobody has any more if there is one.
-func (x *Txn) CloneLoop(l *boardpb.Loop) *boardpb.Loop {
-	if len(x.s.spare) == 0 {
-		x.s.spare = append(x.s.spare, new(boardpb.Loop))
-	}
-	n := len(x.s.spare)
-	to := x.s.spare[n-1]
-	x.s.spare[n-1], x.s.spare = nil, x.s.spare[:n-1]
-	if len(x.loopCopies) < sparesKept {
-		x.loopCopies = append(x.loopCopies, to)
-	}
-	return copyLoop(to, l)
-}
+// CloneLoop copies a loop that this Txn will put. The next Txn uses its memory again.
+func (x *Txn) CloneLoop(l *boardpb.Loop) *boardpb.Loop { return copyLoop(x.s.loops.next(), l) }
 
 // CloneLease copies a lease record.
 func CloneLease(l *boardpb.Lease) *boardpb.Lease { return copyLease(new(boardpb.Lease), l) }
@@ -78,10 +67,14 @@ func cloneCounts(c *boardpb.NamespaceCounts) *boardpb.NamespaceCounts {
 		Parked: c.Parked, Done: c.Done, Ready: c.Ready, Blocked: c.Blocked, Cancelled: c.Cancelled, Assigned: c.Assigned}
 }
 
-// CloneUsage shares the list of counts: Worked replaces it.
-func CloneUsage(u *boardpb.Usage) *boardpb.Usage {
-	return &boardpb.Usage{Pattern: u.Pattern, Conflicts: u.Conflicts, Reclaims: u.Reclaims, Expiries: u.Expiries, Heard: u.Heard,
-		FenceRejections: u.FenceRejections, Work: u.Work, Backlogs: u.Backlogs}
+// CloneUsage copies what is counted of a namespace.
+func CloneUsage(u *boardpb.Usage) *boardpb.Usage { return copyUsage(new(boardpb.Usage), u) }
+
+// copyUsage uses the room of to for the list of counts, which Worked changes in place.
+func copyUsage(to, u *boardpb.Usage) *boardpb.Usage {
+	to.Pattern, to.Conflicts, to.Reclaims, to.Expiries, to.Heard = u.Pattern, u.Conflicts, u.Reclaims, u.Expiries, u.Heard
+	to.FenceRejections, to.Work, to.Backlogs = u.FenceRejections, append(to.Work[:0], u.Work...), u.Backlogs
+	return to
 }
 
 // CloneEnded and ClonePrevious copy what loops and leases remember.

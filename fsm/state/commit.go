@@ -77,13 +77,14 @@ func (x *Txn) commitKeys(at uint64) {
 
 func (x *Txn) commitLeases(at uint64) {
 	for _, ch := range leaseTable.staged(x).list {
-		x.commitLease(at, ch.key, ch.v)
+		x.commitLease(at, x.b.keptKey(ch.key), ch.v)
 	}
 }
 
 func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	b := x.b
-	old, _ := entryTable.on(b).get(ch.key)
+	ch.key = b.keptKey(ch.key)
+	old := b.key(ch.key)
 	var oldTotal, newTotal Sum
 	var wasLive, isLive bool
 	if old != nil {
@@ -98,7 +99,7 @@ func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	if !isLive {
 		delete(b.same, ch.key)
 	}
-	b.followVersions(ch.key, old, ch.v)
+	b.followVersions(ch.key, old, ch.v, x.LeaseBefore)
 	b.followCurrent(at, ch.key, old, ch.v)
 	b.followCites(old, ch.v)
 	if !wasLive || !isLive {
@@ -123,18 +124,15 @@ func (b *board) setLike(key string) bool {
 
 func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	b := x.b
-	rec, _ := leaseTable.on(b).get(key)
-	old := b.lease(key)
+	rec, old := b.storedLease(key), x.LeaseBefore(key)
 	if old != nil {
 		x.s.forgetLease(b, old)
 		b.unindexItem(old)
 	}
-	var next *leaseRecord
-	if l == nil {
-		leaseTable.on(b).drop(at, key)
-	} else {
-		next = x.nextLease(rec, l)
-		leaseTable.on(b).put(at, key, next, Sum{})
+	x.storeLease(at, key, l)
+	next := b.storedLease(key)
+	if l != nil {
+		l.Key = key // the indexes must not keep the record that it was read from
 		x.s.rememberLease(b, l)
 		b.indexItem(l, next.now)
 	}
@@ -147,9 +145,8 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	b.followAfter(key, activeAfter(old), activeAfter(l))
 	if !sameUntriedItem(old, l) { // one commit may unblock thousands, and these two look up each key
 		b.followNames(key, old, l)
-		b.followTomb(key, oldKeyOf(b, key), rec.current())
+		b.followTomb(key, b.key(key), rec.now)
 	}
-	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
 	if old.Status() != l.Status() || old.GetAssignee() != l.GetAssignee() {
 		b.count(key, func(c *boardpb.NamespaceCounts) {
@@ -157,11 +154,6 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 			countLease(c, l, +1)
 		})
 	}
-}
-
-func oldKeyOf(b *board, key string) *Key {
-	k, _ := entryTable.on(b).get(key)
-	return k
 }
 
 // leaseDeadline is when a lease record is looked at without being asked for.
@@ -185,7 +177,7 @@ func (s *State) rememberLease(b *board, l *boardpb.Lease) {
 		}
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-		b.holdings.Insert(holding(l))
+		b.holdings.Set(holdingOf(l))
 	}
 }
 
@@ -198,53 +190,22 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 		}
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-		b.holdings.Delete(holding(l))
+		b.holdings.Delete(holdingOf(l))
 	}
 }
 
 func (x *Txn) commitLoops(at uint64) {
 	for i := range loopTable.staged(x).list {
 		ch := &loopTable.staged(x).list[i]
-		old, known := loopTable.on(x.b).get(ch.key)
+		old, _ := loopTable.on(x.b).get(ch.key)
 		x.s.followLoop(x.b, old, ch.v)
 		if ch.drop {
-			x.s.hashLoops()
+			x.s.hashPutOff()
 			x.account(loopTable.on(x.b).drop(at, ch.key), Sum{})
-			continue
-		}
-		fresh := !known || loopTable.on(x.b).record(ch.key).head.Load().at < at
-		was := loopTable.on(x.b).put(at, ch.key, ch.v, Sum{})
-		if x.account(was, Sum{}); fresh || was != (Sum{}) {
-			x.s.unhashed = append(x.s.unhashed, unhashed{x.b, loopTable.on(x.b).record(ch.key).head.Load()})
-		}
-		if !fresh && old != ch.v && len(x.s.spare) < sparesKept {
-			x.s.spare = append(x.s.spare, old) // no View shows it, and no Txn is open but this one
+		} else {
+			copyLoop(changeInPlace(x, at, loopTable, ch.key, &x.s.unhashedLoops), ch.v)
 		}
 	}
-	for _, l := range x.loopCopies {
-		if ch := loopTable.staged(x).lookup(l.Id); ch != nil && ch.v != l && len(x.s.spare) < sparesKept {
-			x.s.spare = append(x.s.spare, l) // a later copy took its place
-		}
-	}
-}
-
-const sparesKept = 64
-
-// unhashed is a loop whose newest value is in no digest yet. Most commands change one, and the same
-// ones change many times in an entry.
-type unhashed struct {
-	b *board
-	v *version[*boardpb.Loop]
-}
-
-// hashLoops brings the digest up to date.
-func (s *State) hashLoops() {
-	for _, u := range s.unhashed {
-		u.v.sum = s.enc.loop(u.b.name, u.v.value)
-		u.b.sum, s.sum = u.b.sum.plus(u.v.sum), s.sum.plus(u.v.sum)
-	}
-	clear(s.unhashed)
-	s.unhashed = s.unhashed[:0]
 }
 
 // followLoop moves a loop's deadline, its nonce, and its place among those that live with it.

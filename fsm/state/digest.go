@@ -136,13 +136,17 @@ func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
 }
 
 func (e *encoder) writeLease(board string, v *boardpb.Lease) {
-	e.writeLeaseHead(board, v)
+	e.start('L', board)
+	e.writeLeaseFields(v)
+}
+
+func (e *encoder) writeLeaseFields(v *boardpb.Lease) {
+	e.writeLeaseHead(v)
 	e.writeNeeds(v)
 	e.writeLeaseTail(v)
 }
 
-func (e *encoder) writeLeaseHead(board string, v *boardpb.Lease) {
-	e.start('L', board)
+func (e *encoder) writeLeaseHead(v *boardpb.Lease) {
 	e.str(v.Key)
 	e.u64(uint64(v.State))
 	e.u64(v.Generation)

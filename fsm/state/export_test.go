@@ -25,7 +25,7 @@ func (s *State) Derived() []string {
 		for i := range b.queues {
 			section := func(name string, s *section) bool {
 				for p := range s.byPriority {
-					s.byPriority[p].Scan(func(pos uint64, key string) bool { put("queue %d %q at %d.%d: %s", i, name, p, pos, key); return true })
+					s.byPriority[p].Scan(func(at inLine) bool { put("queue %d %q at %d.%d: %s", i, name, p, at.pos, at.key); return true })
 				}
 				return true
 			}
@@ -45,10 +45,10 @@ func (s *State) Derived() []string {
 		b.neededBy.pairs.Scan(func(pair string) bool { put("dependent %q", pair); return true })
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.loopsByName.pairs.Scan(func(pair string) bool { put("loop by name %q", pair); return true })
-		b.holdings.Scan(func(h string) bool { put("holding %q", h); return true })
+		b.holdings.Scan(func(h holding) bool { put("holding %v", h); return true })
 		put("memory %d", b.memory)
-		b.old.Scan(func(r replaced) bool { put("replaced %v", r); return true })
-		b.named.Scan(func(r replaced) bool { put("named %v", r); return true })
+		b.old.Scan(func(r replaced) bool { put("replaced %d %d %s", r.by, r.version, *r.key); return true })
+		b.named.Scan(func(r replaced) bool { put("named %d %d %s", r.by, r.version, *r.key); return true })
 		b.idle.Scan(func(ref string) bool { put("idle mark %q", ref); return true })
 		for i := range b.statuses {
 			put("status %d: %q", i, b.statuses[i].items.Keys())

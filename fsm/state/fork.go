@@ -102,8 +102,9 @@ func (f *forking) keys() {
 func (f *forking) leases() {
 	b := f.b
 	var l boardpb.Lease
-	leaseTable.walk(f.then, func(rec *leaseRecord) bool {
+	leaseTable.walk(f.then, func(stored storedLease) bool {
 		var copies []*packed
+		rec := stored.states("")
 		for _, p := range rec.all() {
 			if p.Rev > f.then.Rev() || IsPathLock(p.key()) {
 				break
@@ -189,9 +190,9 @@ func (s *State) inheritFloors(b *board, src *Board) {
 	entryTable.walk(src, func(k *Key) bool { raise(k.newest().key(), k.newest().Version, 0); return true })
 	phaseTable.walk(src, func(p *phaseRecord) bool { raise(PhaseKey(p.now.Id), p.now.Version, 0); return true })
 	raise(messagePrefix, src.LastMessage(), 0)
-	leaseTable.walk(src, func(l *leaseRecord) bool {
-		if !IsPathLock(l.now.key()) {
-			raise(l.now.key(), 0, l.now.lease().Generation)
+	leaseTable.walk(src, func(stored storedLease) bool {
+		if l := stored.now.lease(); !IsPathLock(l.Key) {
+			raise(l.Key, 0, l.Generation)
 		}
 		return true
 	})

@@ -17,6 +17,8 @@ func (k *leasePeek) of(p *packed) *boardpb.Lease {
 	case p == k.from:
 	case p.large() != nil:
 		p.readLease(&k.lease)
+	case p.isFolded():
+		p.readDone(&k.lease, &k.attempts)
 	default:
 		r := p.reader()
 		r.attempts = &k.attempts

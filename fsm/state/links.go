@@ -124,6 +124,9 @@ func (x *Txn) linked(index *links, head string, list func(*boardpb.Lease) []stri
 
 // CheckAfter says what is wrong with the entries of after, or "".
 func CheckAfter(after []string) string {
+	if len(after) == 0 {
+		return ""
+	}
 	if len(after) > MaxNeeds {
 		return fmt.Sprintf("%d entries, at most %d; a pattern can stand for many items", len(after), MaxNeeds)
 	}

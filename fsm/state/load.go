@@ -62,8 +62,11 @@ func exportKeys(p *published, out *exporter) bool {
 }
 
 func exportLeases(p *published, out *exporter) bool {
-	return leaseTable.all(p, func(rec *leaseRecord) bool {
-		return out.putPacked(kindLease, rec.past.versions...) && out.putPacked(kindLease, rec.now)
+	return leaseTable.all(p, func(rec storedLease) bool {
+		if rec.now.isFolded() {
+			return out.putFolded(rec.now)
+		}
+		return (rec.past == nil || out.putPacked(kindLease, rec.past.versions...)) && out.putPacked(kindLease, rec.now)
 	})
 }
 
@@ -312,22 +315,6 @@ func loaded[V any](t *Table[*V], key string) *V {
 		t.put(0, key, v, Sum{})
 	}
 	return v
-}
-
-// loadLease adds states of one lease, oldest first.
-func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
-	rec := loaded(leaseTable.on(b), key)
-	if rec.now != nil {
-		s.forgetLease(b, rec.now.lease())
-	}
-	for _, p := range states {
-		if rec.now != nil {
-			rec.past.push(rec.now)
-		}
-		rec.now, sum = p, sum.plus(p.sum)
-	}
-	s.rememberLease(b, peek.of(rec.now))
-	return sum
 }
 
 // Finish derives the orders, and proves that the state is the one that was written.

@@ -16,9 +16,6 @@ func (x *Txn) Before(key string) *Key {
 	return k
 }
 
-// LeaseBefore is a lease as it was before this commit, or nil.
-func (x *Txn) LeaseBefore(key string) *boardpb.Lease { return x.b.lease(key) }
-
 // Invalidation is what is kept of a record that was invalidated, or nil.
 func (x *Txn) Invalidation(ref string) *boardpb.Invalidation {
 	v, _ := lookup(x, markTable, ref)

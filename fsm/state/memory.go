@@ -100,11 +100,11 @@ func (b *board) priced() uint64 {
 }
 
 // retriedStates is how many states of a lease record cost retryMemory. l is the newest of them, or nil.
-func retriedStates(rec *leaseRecord, l *boardpb.Lease) int {
+func retriedStates(rec storedLease, l *boardpb.Lease) int {
 	if len(l.GetPrevious()) < 2 {
 		return 0
 	}
-	return 1 + len(rec.past.versions)
+	return 1 + rec.earlier()
 }
 
 // reprice brings the state's total up to date after a change of a board.

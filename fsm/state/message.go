@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sort"
 	"strconv"
@@ -277,20 +278,16 @@ func (b *Board) Shows(p *boardpb.Posted) bool {
 
 // LastMessage is the number of the newest message that the board shows, over all desks.
 func (b *Board) LastMessage() uint64 {
-	messages := messageTable.in(b.published)
-	nth := func(i int) *boardpb.Message {
-		_, r, _ := messages.tree.GetAt(i)
-		p, _ := r.at(b.at) // archiving may have removed it since
-		return p.Message
+	upTo := func(n uint64) (last *boardpb.Message) {
+		messageTable.in(b.published).descend(numberKey(n), b.at, func(_ string, p *boardpb.Posted) bool { last = p.Message; return false })
+		return last
 	}
-	n := messages.len()
-	if b.past != nil {
-		n = sort.Search(n, func(i int) bool { return nth(i).Rev > b.past.rev })
+	last := upTo(math.MaxUint64).GetSequence()
+	if b.past == nil {
+		return last
 	}
-	if n == 0 {
-		return 0
-	}
-	return nth(n - 1).Sequence
+	n := sort.Search(int(last), func(n int) bool { return upTo(uint64(n+1)).GetRev() > b.past.rev })
+	return upTo(uint64(n)).GetSequence()
 }
 
 // Desk calls each for the messages of a desk that stand before a number, the newest first, until it

@@ -171,7 +171,7 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		}
 		return true
 	})
-	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool {
 		if l := r.newest().now.lease(); l.Unmet != unmet[key] || l.Dependents != dependents[key] {
 			each(l, unmet[key], dependents[key])
 		}

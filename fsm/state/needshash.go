@@ -45,7 +45,8 @@ func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *p
 	if before != nil && before.large() != nil {
 		h = before.large().needsHash
 	}
-	if e.writeLeaseHead(board, v); !h.covers(e.b, v.Needs) {
+	e.start('L', board)
+	if e.writeLeaseHead(v); !h.covers(e.b, v.Needs) {
 		h = &needsHash{head: bytes.Clone(e.b), needs: v.Needs}
 		e.writeNeeds(v)
 		e.meter.spend(len(e.b) / bytesPerWork)
@@ -60,5 +61,5 @@ func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *p
 	state.Write(e.b)
 	sum := state.Sum(e.b[:0])
 	header := leaseHeader(v, Sum{binary.BigEndian.Uint64(sum[:8]), binary.BigEndian.Uint64(sum[8:16])})
-	return &(&large{packed: header, lease: CloneLease(v), needsHash: h}).packed
+	return &(&large{packed: header, lease: keptLease(v), needsHash: h}).packed
 }

@@ -15,7 +15,7 @@ import (
 type packed struct {
 	sum     Sum
 	Rev     uint64
-	Version uint64 // of an entry; a lease has its status here
+	Version uint64 // of an entry; a lease has its status here, and foldedFlag
 	size    uint32 // of the bytes; 0: this is the header of a large
 
 	Deleted, Appended, First, cites bool
@@ -89,7 +89,7 @@ func (p *packed) GetRev() uint64     { return p.Rev }
 func (p *packed) GetVersion() uint64 { return p.Version }
 func (p *packed) isDeleted() bool    { return p.Deleted }
 
-func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Version) }
+func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Version &^ foldedFlag) }
 
 // packEntry and packLease keep the strings, lists and value of a large record, and nothing of another.
 func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
@@ -108,7 +108,7 @@ func leaseHeader(v *boardpb.Lease, sum Sum) packed {
 func (e *encoder) packLease(board string, v *boardpb.Lease) *packed {
 	header := leaseHeader(v, e.lease(board, v))
 	if len(e.written()) > largeLeaseBytes {
-		return &(&large{packed: header, lease: CloneLease(v)}).packed
+		return &(&large{packed: header, lease: keptLease(v)}).packed
 	}
 	return e.pack(header)
 }
@@ -117,7 +117,7 @@ func (e *encoder) packKept(board string, v *boardpb.Kept) *packed {
 	return e.pack(packed{sum: e.kept(board, v)})
 }
 
-// key is the first field of each kind of record. The caller must copy it in order to keep it.
+// key is the first field of each kind of record but a folded one. The caller must copy it in order to keep it.
 func (p *packed) key() string {
 	if l := p.large(); l != nil {
 		return cmp.Or(l.entry.GetKey(), l.lease.GetKey())
@@ -139,6 +139,9 @@ func (p *packed) author() string {
 func (p *packed) leaseState() boardpb.LeaseState {
 	if l := p.large(); l != nil {
 		return l.lease.State
+	}
+	if p.isFolded() {
+		return boardpb.LeaseState_LEASE_STATE_DONE
 	}
 	r := p.reader()
 	r.bytes()
@@ -192,6 +195,10 @@ func (p *packed) readEntry(e *boardpb.Entry) {
 func (p *packed) readLease(l *boardpb.Lease) {
 	if p.large() != nil {
 		copyLease(l, p.large().lease)
+		return
+	}
+	if p.isFolded() {
+		p.readDone(l, nil)
 		return
 	}
 	r := p.reader()

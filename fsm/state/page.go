@@ -37,6 +37,9 @@ type exporter struct {
 	page  []byte
 	enc   encoder
 	err   error
+
+	unfolded [foldedStates][]byte // room for putFolded
+	attempts attemptRoom          // the same
 }
 
 func (x *exporter) put(r *boardpb.SnapshotRecord) bool {

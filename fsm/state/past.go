@@ -115,12 +115,16 @@ func (p *past) keys(each func(key string, k *Key) bool) func(key string, k *Key)
 }
 
 // lease is the state a lease record had at the rev, or nil if there was none.
-func (p *past) lease(rec *leaseRecord) *packed {
+func (p *past) lease(stored storedLease) *packed {
 	p.meter.spend(1)
-	if rec == nil {
+	switch {
+	case stored.now == nil:
 		p.miss(p.forgotten)
 		return nil
+	case stored.now.Rev <= p.rev:
+		return stored.now
 	}
+	rec := stored.states("") // no reader looks at the digests
 	l, reached := rec.at(p.rev)
 	switch {
 	case reached:
@@ -148,23 +152,6 @@ func (p *past) phase(rec *phaseRecord) *boardpb.Phase {
 	return nil
 }
 
-func (b *board) packedLease(key string) *packed {
-	rec, _ := leaseTable.on(b).get(key)
-	return rec.current()
-}
-
-// lease is the committed lease of a key, or nil. Two calls may or may not return the same message.
-func (b *board) lease(key string) *boardpb.Lease {
-	p := b.packedLease(key)
-	if p == nil {
-		return nil
-	}
-	if p != b.unpacked.from {
-		b.unpacked.from, b.unpacked.lease = p, p.lease()
-	}
-	return b.unpacked.lease
-}
-
 // leaseUnchanged tells whether this Txn did no more to a lease than give up earlier states.
 func (x *Txn) leaseUnchanged(key string) bool {
 	at := leaseTable.staged(x).lookup(key)
@@ -173,33 +160,20 @@ func (x *Txn) leaseUnchanged(key string) bool {
 
 // pastBytes is what the earlier states of a lease still count for against the board's cap.
 func (x *Txn) pastBytes(key string) uint64 {
-	rec, ok := leaseTable.on(x.b).get(key)
-	if !ok {
-		return 0
-	}
-	return pastOverhead * uint64(len(rec.past.versions)-x.lostStates[stateOf{ofLease, key}])
-}
-
-// nextLease is a lease record after a change.
-func (x *Txn) nextLease(rec *leaseRecord, l *boardpb.Lease) *leaseRecord {
-	now := x.s.enc.repackLease(x.b.name, l, rec.current())
-	if rec == nil || begunAnew(rec, l) {
-		return &leaseRecord{now: now}
-	}
-	return succeed(x, stateOf{ofLease, l.Key}, rec, rec.now, now)
+	return pastOverhead * uint64(x.b.storedLease(key).earlier()-x.lostStates[stateOf{ofLease, key}])
 }
 
 // begunAnew tells that a Txn gave up a lease record with all of its states, and perhaps began
 // another one for the key.
-func begunAnew(rec *leaseRecord, l *boardpb.Lease) bool {
-	return l == nil || l.First && l.Rev != rec.now.Rev
+func begunAnew(was *packed, l *boardpb.Lease) bool {
+	return l == nil || l.First && l.Rev != was.Rev
 }
 
 // dropLeaseState gives up the oldest state of a lease, if a given rev replaced it.
 func (x *Txn) dropLeaseState(key string, replaced uint64) {
-	rec, _ := leaseTable.on(x.b).get(key)
-	if at := leaseTable.staged(x).lookup(key); at == nil || !begunAnew(rec, at.v) {
-		dropState(x, stateOf{ofLease, key}, leaseTable, replaced, func(p *packed) *boardpb.Lease {
+	rec := x.b.storedLease(key).states("")
+	if at := leaseTable.staged(x).lookup(key); at == nil || !begunAnew(rec.now, at.v) {
+		dropState(x, stateOf{ofLease, key}, leaseTable, &rec, replaced, func(p *packed) *boardpb.Lease {
 			if x.trimmedOnly == nil {
 				x.trimmedOnly = map[*boardpb.Lease]bool{}
 			}

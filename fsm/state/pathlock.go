@@ -71,7 +71,7 @@ func LocksAbove(records interface{ Lease(string) *boardpb.Lease }, key string, e
 // LocksBelow is LocksAbove for the locks strictly below a key. Those that this Txn grants do not show.
 func (x *Txn) LocksBelow(key string, each func(*boardpb.Lease) bool) (through bool) {
 	prefix, through := belowLock(key), true
-	leaseTable.on(x.b).index.Ascend(prefix, func(below string, _ *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).index.Ascend(prefix, func(below string, _ *Record[storedLease]) bool {
 		if !strings.HasPrefix(below, prefix) {
 			return false
 		}

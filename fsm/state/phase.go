@@ -145,7 +145,8 @@ func (x *Txn) commitPhases(at uint64) {
 		rec, known := phaseTable.on(b).get(p.Id)
 		next := &phaseRecord{now: hashedPhase{p, e.phase(b.name, p)}}
 		if known {
-			next = succeed(x, stateOf{ofPhase, p.Id}, rec, hashedPhase{rec.now.Phase, e.phaseState(b.name, rec.now.sum)}, next.now)
+			next.past = rec.past
+			succeed(x, stateOf{ofPhase, p.Id}, next, hashedPhase{rec.now.Phase, e.phaseState(b.name, rec.now.sum)}, next.now)
 		}
 		phaseTable.on(b).put(at, p.Id, next, Sum{})
 		followStates(b, stateOf{ofPhase, p.Id}, rec, next)

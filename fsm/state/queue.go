@@ -101,7 +101,7 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 // eachMatching calls each for the committed lease records of a pattern. It uses one message for all.
 func (b *board) eachMatching(p Pattern, each func(*boardpb.Lease)) {
 	l, prefix := new(boardpb.Lease), p.Prefix()
-	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[storedLease]) bool {
 		if b.meter.spend(1); p.Match(key) && b.space(key) != nil {
 			r.newest().now.readLease(l)
 			each(l)
@@ -113,7 +113,7 @@ func (b *board) eachMatching(p Pattern, each func(*boardpb.Lease)) {
 // ItemKeys calls each for the keys with a lease record and their statuses, in order from one key on.
 // What this Txn staged does not show.
 func (x *Txn) ItemKeys(from string, each func(key string, status boardpb.ItemStatus) bool) {
-	leaseTable.on(x.b).index.Ascend(from, func(key string, r *Record[*leaseRecord]) bool { return each(key, r.newest().now.status()) })
+	leaseTable.on(x.b).index.Ascend(from, func(key string, r *Record[storedLease]) bool { return each(key, r.newest().now.status()) })
 }
 
 // notePosting fills in what belongs to one posting of a key, and clears it when the item is deleted.

@@ -24,9 +24,17 @@ type sectionName struct {
 // section holds keys by priority and position.
 type section struct {
 	rules      []*ruleIndex
-	byPriority []btree.Map[uint64, string] // nil until the first item: most namespaces never have one
+	byPriority []sortedList[inLine] // nil until the first item: most namespaces never have one
 	size       int
 }
+
+// inLine is an item among those of its priority.
+type inLine struct {
+	pos uint64
+	key string
+}
+
+func (a inLine) before(b inLine) bool { return a.pos < b.pos }
 
 // queued is an item in a queue. The position 0 means that there is none.
 type queued struct {
@@ -66,18 +74,16 @@ func (q *readyQueue) section(name sectionName) *section {
 func (q *readyQueue) add(in sectionName, item queued) {
 	s := q.section(in)
 	if s.byPriority == nil {
-		s.byPriority = make([]btree.Map[uint64, string], LastPriority+1)
+		s.byPriority = make([]sortedList[inLine], LastPriority+1)
 	}
-	s.byPriority[item.priority].Load(item.pos, item.key)
+	s.byPriority[item.priority].Set(inLine{item.pos, item.key})
 	s.size++
 }
 
 func (q *readyQueue) remove(in sectionName, item queued) {
 	s := q.section(in)
-	if s.size > 0 {
-		if _, found := s.byPriority[item.priority].Delete(item.pos); found {
-			s.size--
-		}
+	if s.size > 0 && s.byPriority[item.priority].Delete(inLine{pos: item.pos}) {
+		s.size--
 	}
 	if s.size == 0 && in.text != "" {
 		q.steered.Delete(in.text)
@@ -87,8 +93,8 @@ func (q *readyQueue) remove(in sectionName, item queued) {
 // first is the most urgent item behind a position.
 func (s *section) first(after uint64) (item queued) {
 	for i := 0; i < len(s.byPriority) && item.pos == 0; i++ {
-		s.byPriority[i].Ascend(after+1, func(pos uint64, key string) bool {
-			item = queued{uint32(i), pos, key}
+		s.byPriority[i].Ascend(inLine{pos: after + 1}, func(next inLine) bool {
+			item = queued{uint32(i), next.pos, next.key}
 			return false
 		})
 	}
@@ -165,9 +171,9 @@ func (q *readyQueue) regroup(b *board, p Pattern) {
 // matching lists the items of a pattern.
 func (s *section) matching(p Pattern) (items []queued) {
 	for priority := range s.byPriority {
-		s.byPriority[priority].Scan(func(pos uint64, key string) bool {
-			if p.Match(key) {
-				items = append(items, queued{uint32(priority), pos, key})
+		s.byPriority[priority].Scan(func(next inLine) bool {
+			if p.Match(next.key) {
+				items = append(items, queued{uint32(priority), next.pos, next.key})
 			}
 			return true
 		})

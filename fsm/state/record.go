@@ -1,10 +1,6 @@
 package state
 
-import (
-	"sync/atomic"
-
-	"github.com/tidwall/btree"
-)
+import "sync/atomic"
 
 // Record is one thing over time: values, newest first, each stamped with the log index at which it
 // was put. The apply goroutine alone adds; readers take the newest value at or below the index of
@@ -14,18 +10,21 @@ type Record[V any] struct {
 }
 
 type version[V any] struct {
-	at    uint64
-	gone  bool
-	value V
-	sum   Sum // its digest, of records that have none of their own
+	stamp uint64 // the log index, with goneFlag if the record ended there
 	older atomic.Pointer[version[V]]
+	value V
 }
+
+const goneFlag = 1 << 63
+
+func (v *version[V]) at() uint64 { return v.stamp &^ goneFlag }
+func (v *version[V]) gone() bool { return v.stamp&goneFlag != 0 }
 
 // at returns the value a View of that index shows.
 func (r *Record[V]) at(index uint64) (V, bool) {
 	for v := r.head.Load(); v != nil; v = v.older.Load() {
-		if v.at <= index {
-			return v.value, !v.gone
+		if v.at() <= index {
+			return v.value, !v.gone()
 		}
 	}
 	var none V
@@ -34,10 +33,20 @@ func (r *Record[V]) at(index uint64) (V, bool) {
 
 func (r *Record[V]) newest() V { return r.head.Load().value }
 
+// live and value are for a record that may never have had a value, or have lost it.
+func (r *Record[V]) live() bool { v := r.head.Load(); return v != nil && !v.gone() }
+
+func (r *Record[V]) value() (value V) {
+	if v := r.head.Load(); v != nil {
+		value = v.value
+	}
+	return value
+}
+
 // push adds a version. One of the same entry was never shown, and is left out.
 func (r *Record[V]) push(v *version[V]) {
 	old := r.head.Load()
-	if old != nil && old.at == v.at {
+	if old != nil && old.at() == v.at() {
 		old = old.older.Load()
 	}
 	v.older.Store(old)
@@ -50,35 +59,49 @@ func (v *version[V]) forget() { v.older.Store(nil) }
 // Table is all records of one kind: a map for the apply goroutine and an ordered
 // index for readers, which changes only when a key comes or goes.
 type Table[V any] struct {
-	records   map[string]*Record[V]
-	index     *btree.Map[string, *Record[V]]
+	records   map[string]*summed[V]
+	keys      *keyDirectory                // takes the place of records for entries and leases, which hold their own digests
+	part      func(*keyRecords) *Record[V] // of this table
+	index     keyTree[*Record[V]]
 	published Index[V]
 	dirty     bool
 	garbage   *garbage
 	meter     *meter
 	last      struct { // what was asked for last, or put: a command asks for it many times
 		key    string
-		record *Record[V] // nil: there is none
+		record *summed[V] // nil: there is none
 	}
+}
+
+// summed is a record with the digest of its newest value.
+type summed[V any] struct {
+	Record[V]
+	sum Sum
 }
 
 func newTable[V any](g *garbage, m *meter) *Table[V] {
-	return &Table[V]{
-		records: map[string]*Record[V]{},
-		index:   btree.NewMap[string, *Record[V]](32),
-		dirty:   true,
-		garbage: g,
-		meter:   m,
-	}
+	return &Table[V]{records: map[string]*summed[V]{}, dirty: true, garbage: g, meter: m}
 }
 
-// record is that of a key, or nil.
-func (t *Table[V]) record(key string) *Record[V] {
+// find is the record of a key in a table without a directory, or nil.
+func (t *Table[V]) find(key string) *summed[V] {
 	if t.last.key != key {
 		t.meter.spend(1)
 		t.last.key, t.last.record = key, t.records[key]
 	}
 	return t.last.record
+}
+
+// record is that of a key, or nil.
+func (t *Table[V]) record(key string) *Record[V] {
+	if t.keys != nil {
+		if all := t.keys.find(key); all != nil && t.part(all).live() {
+			return t.part(all)
+		}
+	} else if r := t.find(key); r != nil {
+		return &r.Record
+	}
+	return nil
 }
 
 func (t *Table[V]) get(key string) (V, bool) {
@@ -89,35 +112,47 @@ func (t *Table[V]) get(key string) (V, bool) {
 	return none, false
 }
 
+// unshown is the version that a record got at this log index, or nil. No reader looks at more than its
+// stamp, so its value may still be changed.
+func (t *Table[V]) unshown(at uint64, key string) *version[V] {
+	if r := t.record(key); r != nil && r.head.Load().stamp == at {
+		return r.head.Load()
+	}
+	return nil
+}
+
 // put gives a record a value, and returns the digest of the one before.
 func (t *Table[V]) put(at uint64, key string, value V, sum Sum) (was Sum) {
-	if r := t.record(key); r != nil {
-		newest := r.head.Load()
-		was = newest.sum
-		if newest.at == at { // no View shows it, so no reader looks at more than its index
-			newest.value, newest.sum = value, sum
-			return was
-		}
+	if v := t.unshown(at, key); v != nil {
+		v.value = value
+	} else {
+		t.link(key, &version[V]{stamp: at, value: value})
 	}
-	t.link(key, &version[V]{at: at, value: value, sum: sum})
+	r := t.find(key)
+	was, r.sum = r.sum, sum
 	return was
 }
 
-// link is put for a version that the caller has allocated, together with its value.
+// link adds a version that the caller has allocated, together with its value. It leaves the digest as it is.
 func (t *Table[V]) link(key string, v *version[V]) {
 	r := t.record(key)
 	if r == nil {
-		r = &Record[V]{}
-		t.records[key], t.last.record = r, r
-		if v.at == 0 {
-			t.index.Load(key, r) // a snapshot brings the keys in order
+		if t.keys != nil {
+			all := t.keys.findOrAdd(key)
+			key, r = all.key, t.part(all)
 		} else {
-			t.index.Set(key, r)
+			t.last.record = new(summed[V])
+			t.records[key], r = t.last.record, &t.last.record.Record
 		}
+		t.index.Add(key, r)
 		t.dirty = true
 	}
+	t.push(r, v)
+}
+
+func (t *Table[V]) push(r *Record[V], v *version[V]) {
 	if r.push(v); v.older.Load() != nil {
-		t.garbage.add(v.at, v)
+		t.garbage.add(v.at(), v)
 	}
 }
 
@@ -128,11 +163,15 @@ func (t *Table[V]) drop(at uint64, key string) (was Sum) {
 	if r == nil {
 		return Sum{}
 	}
-	t.last.record = nil
-	was = r.head.Load().sum
-	r.push(&version[V]{at: at, gone: true})
-	delete(t.records, key)
-	t.index.Delete(key)
+	if end := (&version[V]{stamp: at | goneFlag}); t.keys != nil {
+		t.push(r, end) // the key's other record may keep this one reachable
+		t.keys.dropIfEmpty(key)
+	} else {
+		r.push(end)
+		was, t.last.record = t.last.record.sum, nil
+		delete(t.records, key)
+	}
+	t.index.Remove(key)
 	t.dirty = true
 	return was
 }
@@ -145,14 +184,14 @@ func (t *Table[V]) scan(each func(key string, r *Record[V]) bool) {
 	})
 }
 
-func (t *Table[V]) len() int { return len(t.records) }
+func (t *Table[V]) len() int { return t.index.Len() }
 
 // publish returns the index as readers may hold it for any time.
 func (t *Table[V]) publish() Index[V] {
 	if t.dirty {
 		t.published, t.dirty = Index[V]{}, false
 		if t.index.Len() > 0 { // most tables of most boards are empty
-			t.published.tree = t.index.Copy()
+			t.published.tree = new(t.index.Copy())
 		}
 	}
 	return t.published
@@ -160,7 +199,7 @@ func (t *Table[V]) publish() Index[V] {
 
 // Index is the ordered index of a Table as it was when a View was published.
 type Index[V any] struct {
-	tree *btree.Map[string, *Record[V]]
+	tree *keyTree[*Record[V]]
 }
 
 func (x Index[V]) get(key string, at uint64) (V, bool) {
@@ -259,6 +298,7 @@ func (g *garbage) collect(floor uint64) {
 		first.items[g.head] = obsolete{}
 		if g.head++; g.head == len(first.items) {
 			first.n, g.head = 0, 0
+			g.blocks[0] = nil // or the array would keep it
 			g.spare, g.blocks = first, g.blocks[1:]
 		}
 	}

@@ -38,7 +38,7 @@ func (b *board) recount() {
 	ordered := b.meter.aside(current.count, func(m *meter) { items, who = current.order(m) })
 	b.recountCites()
 	b.recountLeases(&old)
-	var oldOrder *btree.BTreeG[replaced]
+	var oldOrder sortedList[replaced]
 	oldOrdered := b.meter.aside(old.count, func(m *meter) { oldOrder = old.order(m) })
 	b.named = named.order(b.meter)
 	ordered()
@@ -74,7 +74,7 @@ func (b *board) recountKeys(old, named *replacedList) *currentItems {
 			if hasLeases && isNamed(k, key, v.Version, v.writtenFor(), lease) {
 				list = named
 			}
-			list.add(replaced{k.versions[i+1].Rev, v.Version, key})
+			list.add(replaced{k.versions[i+1].Rev, v.Version, b.keyRef(key)})
 		}
 		return true
 	})
@@ -95,14 +95,14 @@ func (b *board) recountLeases(old *replacedList) {
 	var peek leasePeek
 	b.retried = 0
 	var followers []*packed // their groups count the items by themselves, so they come last
-	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool {
 		rec := r.newest()
 		l := peek.of(rec.now)
 		b.retried += retriedStates(rec, l)
-		for i := range rec.past.versions {
+		rec.eachReplacement(func(by uint64) {
 			b.meter.spend(1)
-			old.add(replaced{rec.replacedAt(i), ofLease, key})
-		}
+			old.add(replaced{by, ofLease, b.keyRef(key)})
+		})
 		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
 		b.indexItem(l, rec.now)
 		b.followNeeds(key, nil, l)

@@ -1,9 +1,16 @@
 package state
 
-import boardpb "raftboard/fsm/pb"
+import (
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// leaseSource gives the committed lease of a key, or nil.
+type leaseSource func(key string) *boardpb.Lease
 
 // followVersions keeps the orders of replaced versions of set-like keys.
-func (b *board) followVersions(key string, old, k *Key) {
+func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 	known, lostTombstone := uint64(0), false
 	if old != nil && !old.HasAppended() {
 		known = old.newest().Version
@@ -12,8 +19,8 @@ func (b *board) followVersions(key string, old, k *Key) {
 			gone = old.versions // none of its versions may be given up any more
 		}
 		for i, e := range gone[:min(len(gone), len(old.versions)-1)] {
-			r := replaced{old.versions[i+1].Rev, e.Version, key}
-			if _, found := b.old.Delete(r); !found {
+			r := replaced{old.versions[i+1].Rev, e.Version, b.keyRef(key)}
+			if !b.old.Delete(r) {
 				b.named.Delete(r)
 			}
 			lostTombstone = e.Deleted
@@ -24,42 +31,42 @@ func (b *board) followVersions(key string, old, k *Key) {
 	}
 	for i := len(k.versions) - 1; i > 0; i-- {
 		b.meter.spend(1)
-		switch r := (replaced{k.versions[i].Rev, k.versions[i-1].Version, key}); {
-		case k.versions[i].Version > known && b.isNamed(key, k, i-1):
-			b.named.Load(r)
+		switch r := (replaced{k.versions[i].Rev, k.versions[i-1].Version, b.keyRef(key)}); {
+		case k.versions[i].Version > known && b.isNamed(key, k, i-1, lease):
+			b.named.Set(r)
 		case k.versions[i].Version > known:
-			b.old.Load(r)
+			b.old.Set(r)
 		case k.deleted() > known && b.named.Len() > 0: // nothing before a new tombstone is named
-			b.refile(key, k, i-1)
+			b.refile(key, k, i-1, lease)
 		default:
 			i = 0
 		}
 	}
 	if lostTombstone && len(k.versions) > 1 { // it told which version posted an item of feature level 1
-		b.refile(key, k, 0)
+		b.refile(key, k, 0, lease)
 	}
 }
 
-func (b *board) isNamed(key string, k *Key, i int) bool {
-	return leaseTable.on(b).len() > 0 && isNamed(k, key, k.versions[i].Version, k.versions[i].writtenFor(), b.lease)
+func (b *board) isNamed(key string, k *Key, i int, lease leaseSource) bool {
+	return leaseTable.on(b).len() > 0 && isNamed(k, key, k.versions[i].Version, k.versions[i].writtenFor(), lease)
 }
 
 // refile moves a replaced version to the order that it now belongs to, if it is in the other one.
-func (b *board) refile(key string, k *Key, i int) {
-	from, to := b.named, b.old
-	if b.isNamed(key, k, i) {
+func (b *board) refile(key string, k *Key, i int, lease leaseSource) {
+	from, to := &b.named, &b.old
+	if b.isNamed(key, k, i, lease) {
 		from, to = to, from
 	}
-	if r, found := from.Delete(replaced{k.versions[i+1].Rev, k.versions[i].Version, key}); found {
+	if r := (replaced{k.versions[i+1].Rev, k.versions[i].Version, b.keyRef(key)}); from.Delete(r) {
 		to.Set(r)
 	}
 }
 
 // followNames refiles the versions that an item has begun or ceased to name.
 func (b *board) followNames(item string, old, l *boardpb.Lease) {
-	changedNames(item, oldKeyOf(b, item), old, l, func(key string, version uint64) {
-		if k := oldKeyOf(b, key); k.Retains(version) && version < k.NewestVersion() {
-			b.refile(key, k, k.Find(version))
+	changedNames(item, b.key(item), old, l, func(key string, version uint64) {
+		if k := b.key(key); k.Retains(version) && version < k.NewestVersion() {
+			b.refile(key, k, k.Find(version), b.lease)
 		}
 	})
 }
@@ -71,17 +78,22 @@ func (x *Txn) oldestFirst(each func(replaced) bool) {
 		x.b.old.Ascend(x.oldFrom, each)
 		return
 	}
-	old, named := x.b.old.Iter(), x.b.named.Iter()
-	defer old.Release()
-	defer named.Release()
-	for hasOld, hasNamed := old.Seek(x.oldFrom), named.Seek(x.oldFrom); hasOld || hasNamed; {
-		next, has := &old, &hasOld
-		if !hasOld || hasNamed && named.Item().before(old.Item()) {
-			next, has = &named, &hasNamed
-		}
-		if !each(next.Item()) {
-			return
-		}
-		*has = next.Next()
+	from, more := x.oldFrom, true // where the named ones go on
+	namedBefore := func(end replaced) {
+		x.b.named.Ascend(from, func(r replaced) bool {
+			if r.before(end) {
+				more = each(r)
+			}
+			return more && r.before(end)
+		})
+		from = end
+	}
+	x.b.old.Ascend(from, func(r replaced) bool {
+		namedBefore(r)
+		more = more && each(r)
+		return more
+	})
+	if more {
+		namedBefore(replaced{by: math.MaxUint64})
 	}
 }

@@ -221,7 +221,7 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 // and items that wait for their time; and the loops that have not ended. Linear in both: an
 // operator's act. What this Txn staged does not show.
 func (x *Txn) Unfinished() (held, waiting, loops []string) {
-	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).scan(func(key string, r *Record[storedLease]) bool {
 		switch l := r.newest().now.lease(); {
 		case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
 			held = append(held, key)

@@ -129,7 +129,7 @@ func (x *Txn) Remove(key string) (version uint64) {
 // LeaseKeys calls each for the keys with a lease record, in order from one key on.
 // What this Txn staged does not show.
 func (x *Txn) LeaseKeys(from string, each func(key string) bool) {
-	leaseTable.on(x.b).index.Ascend(from, func(key string, _ *Record[*leaseRecord]) bool { return each(key) })
+	leaseTable.on(x.b).index.Ascend(from, func(key string, _ *Record[storedLease]) bool { return each(key) })
 }
 
 // EntryKeys is LeaseKeys for the keys with versions.

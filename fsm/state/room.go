@@ -101,8 +101,7 @@ func (b *board) followTomb(key string, old *Key, oldLease *packed) {
 	if at, was := tombAt(key, old, oldLease); was {
 		b.tombs.Delete(at)
 	}
-	k, _ := entryTable.on(b).get(key)
-	if at, is := tombAt(key, k, b.packedLease(key)); is {
+	if at, is := tombAt(key, b.key(key), b.packedLease(key)); is {
 		b.tombs.Insert(at)
 	}
 }
@@ -136,12 +135,14 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 			return false
 		}
 		limit--
-		x.oldFrom = replaced{r.by, r.version, r.key + "\x00"} // the next write of this Txn goes on from there
-		switch k := x.Key(r.key); {
+		key := *r.key
+		x.oldFrom = replaced{r.by, r.version, new(key + "\x00")} // the next write of this Txn goes on from there
+		switch k := x.Key(key); {
 		case r.version == ofPhase:
-			dropState(x, stateOf{ofPhase, r.key}, phaseTable, r.by, func(p hashedPhase) *boardpb.Phase { return p.Phase })
+			rec, _ := phaseTable.on(x.b).get(key)
+			dropState(x, stateOf{ofPhase, key}, phaseTable, rec, r.by, func(p hashedPhase) *boardpb.Phase { return p.Phase })
 		case r.version == ofLease:
-			x.dropLeaseState(r.key, r.by)
+			x.dropLeaseState(key, r.by)
 		case k == nil || k.versions[0].Version > r.version:
 			return true // given up in this Txn already
 		case k.versions[0].Version < r.version && !x.AtLevel(Level3):
@@ -151,9 +152,9 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 		default:
 			next := newKey(k)
 			for next.versions[0].Version <= r.version { // those before it are named, and will be spared
-				x.dropOldest(r.key, next)
+				x.dropOldest(key, next)
 			}
-			entryTable.put(x, r.key, next, false)
+			entryTable.put(x, key, next, false)
 		}
 		highest = r.by
 		return true

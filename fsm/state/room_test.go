@@ -35,7 +35,7 @@ func TestALeaseThatWasGivenUpForRoomBeginsAnew(t *testing.T) {
 	if err := s.boards["default"].sound(); err != nil {
 		t.Error(err)
 	}
-	if rec, _ := leaseTable.on(s.boards["default"]).get("claims/a"); len(rec.past.versions) > 0 {
-		t.Errorf("%d states of the record before", len(rec.past.versions))
+	if rec, _ := leaseTable.on(s.boards["default"]).get("claims/a"); rec.earlier() > 0 {
+		t.Errorf("%d states of the record before", rec.earlier())
 	}
 }

@@ -110,7 +110,7 @@ func (b *board) indexRules() {
 // countForRule counts the leases of a new rule. The status alone tells all but held and delayed ones, which may be locks.
 func (b *board) countForRule(r *ruleIndex) {
 	prefix := r.pattern.Prefix()
-	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[*leaseRecord]) bool {
+	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[storedLease]) bool {
 		if !IsLock(key) && r.pattern.Match(key) {
 			switch l := rec.newest().now; l.status() {
 			case boardpb.ItemStatus_ITEM_STATUS_READY, boardpb.ItemStatus_ITEM_STATUS_BLOCKED:

@@ -1,22 +1,35 @@
 package state
 
-import "github.com/tidwall/btree"
+import (
+	"math"
 
-// schedule orders the deadlines of all boards. Each board has a tree of its own, so a board comes, goes
+	"github.com/tidwall/btree"
+)
+
+// schedule orders the deadlines of all boards. Each board has a list of its own, so a board comes, goes
 // and pauses without a walk over its deadlines.
 type schedule struct {
-	boards map[string]*btree.BTreeG[Deadline]
+	boards map[string]*sortedList[Deadline]
 	first  *btree.BTreeG[Deadline] // the earliest of each board that is not paused
 	paused map[string]bool
+	floor  int64 // no deadline of such a board is earlier
+
+	// Nearly every completion changes its board's earliest deadline. So first follows the changes to one
+	// board only when somebody asks, or when another board changes.
+	changing struct {
+		board string
+		list  *sortedList[Deadline] // nil: first is up to date
+		was   Deadline              // what first has of it
+	}
 }
 
 func newSchedule() *schedule {
-	return &schedule{boards: map[string]*btree.BTreeG[Deadline]{}, first: newDeadlines(), paused: map[string]bool{}}
+	return &schedule{boards: map[string]*sortedList[Deadline]{}, first: newDeadlines(), paused: map[string]bool{}, floor: math.MaxInt64}
 }
 
 func (s *schedule) earliest(board string) (d Deadline) {
-	if tree := s.boards[board]; tree != nil && !s.paused[board] {
-		d, _ = tree.Min()
+	if list := s.boards[board]; list != nil && !s.paused[board] {
+		d, _ = list.Min()
 	}
 	return d
 }
@@ -29,47 +42,69 @@ func (s *schedule) follow(board string, was Deadline) {
 		}
 		s.first.Delete(was)
 	}
+	s.floor = math.MaxInt64
+	if d, found := s.first.Min(); found {
+		s.floor = d.T
+	}
+}
+
+func (s *schedule) settle() {
+	if c := &s.changing; c.list != nil {
+		c.list = nil
+		s.follow(c.board, c.was)
+	}
+}
+
+// change returns the list of a board, to be changed.
+func (s *schedule) change(board string) *sortedList[Deadline] {
+	c := &s.changing
+	if c.list == nil || c.board != board {
+		s.settle()
+		if s.boards[board] == nil {
+			s.boards[board] = new(sortedList[Deadline])
+		}
+		c.board, c.list, c.was = board, s.boards[board], s.earliest(board)
+	}
+	return c.list
 }
 
 func (s *schedule) Set(d Deadline) {
-	defer s.follow(d.Board, s.earliest(d.Board))
-	if s.boards[d.Board] == nil {
-		s.boards[d.Board] = newDeadlines()
-	}
-	s.boards[d.Board].Set(d)
+	s.change(d.Board).Set(d)
+	s.floor = min(s.floor, d.T)
 }
 
-func (s *schedule) Delete(d Deadline) {
-	if tree := s.boards[d.Board]; tree != nil {
-		defer s.follow(d.Board, s.earliest(d.Board))
-		tree.Delete(d)
-	}
-}
+func (s *schedule) Delete(d Deadline) { s.change(d.Board).Delete(d) }
 
-// replace exchanges all deadlines of a board. The tree may be nil.
-func (s *schedule) replace(board string, tree *btree.BTreeG[Deadline]) {
+// replace exchanges all deadlines of a board. The list may be nil.
+func (s *schedule) replace(board string, list *sortedList[Deadline]) {
+	s.settle()
 	defer s.follow(board, s.earliest(board))
-	if s.boards[board] = tree; tree == nil {
+	if s.boards[board] = list; list == nil {
 		delete(s.boards, board)
 	}
 }
 
 func (s *schedule) pause(board string, paused bool) {
+	s.settle()
 	defer s.follow(board, s.earliest(board))
 	if s.paused[board] = paused; !paused {
 		delete(s.paused, board)
 	}
 }
 
-func (s *schedule) Min() (Deadline, bool) { return s.first.Min() }
+func (s *schedule) Min() (Deadline, bool) {
+	s.settle()
+	return s.first.Min()
+}
 
 func (s *schedule) Scan(each func(Deadline) bool) {
 	first, _ := s.Min()
 	s.Ascend(first, each)
 }
 
-// Ascend merges the boards' trees. It allocates nothing if each stops at the earliest deadline.
+// Ascend merges the boards' lists. It allocates nothing if each stops at the earliest deadline.
 func (s *schedule) Ascend(from Deadline, each func(Deadline) bool) {
+	s.settle()
 	for heads := s.first; ; {
 		d, found := heads.Min()
 		pivot := d

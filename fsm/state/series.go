@@ -8,8 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-var entryTable = new(plainTable[*Key])                    // constant: by key
-var leaseTable = new(table[*leaseRecord, *boardpb.Lease]) // constant: by key
+var entryTable = new(plainTable[*Key]) // constant: by key
 
 // series is versions of one thing, oldest first, each with its digest. A longer one shares the
 // array with the one it was made from, which readers may hold: nothing in it is ever changed.
@@ -58,7 +57,7 @@ type Key struct {
 	series[*packed]
 	marks *keyMarks     // nil for most keys
 	link  version[*Key] // its place in the table, which so needs no allocation
-	first [1]*packed    // room for the one version that most keys have
+	first [2]*packed    // room for the versions that most keys have: one, or the input and the result of an item
 }
 
 // keyMarks is what only a few keys need. It is immutable.
@@ -71,17 +70,25 @@ type keyMarks struct {
 
 // newKey is a copy of a Key, or of nil an empty one, to be changed and put.
 func newKey(k *Key) *Key {
+	next := new(Key)
 	if k != nil {
-		return &Key{series: k.series, marks: k.marks}
+		next.series, next.marks = k.series, k.marks
 	}
-	k = new(Key)
-	k.versions = k.first[:0]
-	return k
+	if len(next.versions) < len(next.first) {
+		next.versions, next.waste = append(next.first[:0], next.versions...), 0
+	}
+	return next
+}
+
+// dropOldest gives up the oldest version. Nobody else may have the Key yet.
+func (k *Key) dropOldest() {
+	k.series.dropOldest() // it has copied a list as short as first
+	clear(k.first[:])
 }
 
 // putKey makes a Key from newKey the newest of its record.
 func (b *board) putKey(at uint64, key string, k *Key) {
-	k.link.at, k.link.value = at, k
+	k.link.stamp, k.link.value = at, k
 	entryTable.on(b).link(key, &k.link)
 }
 
@@ -293,12 +300,11 @@ const (
 	ofPhase uint64 = math.MaxUint64
 )
 
-// succeed is a record after a change. A change that took a rev leaves the state before it behind,
+// succeed changes a copy of a record. A change that took a rev leaves the state before it behind,
 // with the digest it has from now on; a renewal does not. Earlier states go when there are too
 // many, when this Txn gave them up, and when the board is full: they are its oldest history.
-func succeed[V dated](x *Txn, of stateOf, rec *states[V], was, now V) *states[V] {
-	next := &states[V]{now: now, past: rec.past}
-	if rec.now.GetRev() != now.GetRev() {
+func succeed[V dated](x *Txn, of stateOf, next *states[V], was, now V) {
+	if next.now = now; was.GetRev() != now.GetRev() {
 		next.past.push(was)
 		x.head.liveBytes += pastOverhead
 	}
@@ -311,15 +317,13 @@ func succeed[V dated](x *Txn, of stateOf, rec *states[V], was, now V) *states[V]
 		}
 		next.past.dropOldest()
 	}
-	return next
 }
 
 // dropState gives up the oldest state that this Txn has not given up yet, if a given rev
 // replaced it. If nothing is staged for the record, it stages what unchanged makes of its state.
-func dropState[V dated, S any](x *Txn, of stateOf, t *table[*states[V], S], replaced uint64, unchanged func(V) S) {
-	rec, kept := t.on(x.b).get(of.key)
+func dropState[V dated, R, S any](x *Txn, of stateOf, t *table[R, S], rec *states[V], replaced uint64, unchanged func(V) S) {
 	n := x.lostStates[of]
-	if !kept || n >= len(rec.past.versions) || rec.replacedAt(n) != replaced {
+	if rec == nil || n >= len(rec.past.versions) || rec.replacedAt(n) != replaced {
 		return
 	}
 	if x.lostStates == nil {
@@ -345,7 +349,7 @@ func followStates[V dated](b *board, of stateOf, old, rec *states[V]) {
 		if len(after) > 0 && after[0].GetRev() <= s.GetRev() {
 			break
 		}
-		b.old.Delete(replaced{old.replacedAt(i), of.kind, of.key})
+		b.old.Delete(replaced{old.replacedAt(i), of.kind, b.keyRef(of.key)})
 	}
 	from := 0
 	if old != nil && len(after) > 0 {
@@ -356,6 +360,6 @@ func followStates[V dated](b *board, of stateOf, old, rec *states[V]) {
 	}
 	for i := from; i < len(after); i++ {
 		b.meter.spend(1)
-		b.old.Load(replaced{rec.replacedAt(i), of.kind, of.key})
+		b.old.Set(replaced{rec.replacedAt(i), of.kind, b.keyRef(of.key)})
 	}
 }

@@ -24,7 +24,7 @@ func (b *board) sound() error {
 		return s.must(f.Version < most && f.Generation < most, "the floor of %q is out of bounds", key)
 	})
 	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool { return s.key(key, r.newest()) })
-	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool { return s.lease(key, r.newest()) })
+	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool { return s.lease(key, r.newest()) })
 	loopTable.on(b).scan(func(id string, r *Record[*boardpb.Loop]) bool {
 		l := r.newest()
 		return s.must(l.Id == id && id != "" && l.Principal != "" && l.State > 0 && l.State <= boardpb.LoopState_LOOP_STATE_ENDED &&
@@ -112,7 +112,8 @@ func (s *soundness) key(key string, k *Key) bool {
 	return s.err == nil
 }
 
-func (s *soundness) lease(key string, rec *leaseRecord) bool {
+func (s *soundness) lease(key string, stored storedLease) bool {
+	rec := stored.states("")
 	_, lock := PhaseOf(key)
 	s.must(lock || CheckKey(key) == "" || CheckLockKey(key) == "", "%q is no key", key)
 	generation, rev := uint64(0), uint64(0)

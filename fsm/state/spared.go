@@ -29,13 +29,13 @@ func (e *encoder) spared(board string, v *boardpb.Entry) Sum {
 
 // namedRefs are the refs of an item's result, or of its partial work and the result that was sent back.
 // A free key that nobody posted names nothing,
-// since a full board may forget its whole record.
-func namedRefs(l *boardpb.Lease) []string {
+// since a full board may forget its whole record. room saves an allocation.
+func namedRefs(l *boardpb.Lease, room *[1]string) []string {
 	switch {
 	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE, isDone(l) && l.ResultRef == "":
 		return nil
 	case isDone(l):
-		return []string{l.ResultRef}
+		return append(room[:0], l.ResultRef)
 	}
 	refs := slices.Clip(l.PartialRefs)
 	if earlier := l.Retried.GetResultRef(); earlier != "" {
@@ -65,8 +65,8 @@ func isNamed(k *Key, key string, version uint64, writtenFor string, lease func(k
 		return refVersion == version && refKey == key
 	}
 	own := lease(key)
-	return PostedVersion(own, k) == version || slices.ContainsFunc(namedRefs(own), same) ||
-		writtenFor != "" && writtenFor != key && slices.ContainsFunc(namedRefs(lease(writtenFor)), same)
+	return PostedVersion(own, k) == version || slices.ContainsFunc(namedRefs(own, new([1]string)), same) ||
+		writtenFor != "" && writtenFor != key && slices.ContainsFunc(namedRefs(lease(writtenFor), new([1]string)), same)
 }
 
 // changedNames calls each for the versions that only one of two states of an item names. k is the item's key.
@@ -75,7 +75,7 @@ func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key strin
 		each(key, was)
 		each(key, is)
 	}
-	was, is := namedRefs(old), namedRefs(l)
+	was, is := namedRefs(old, new([1]string)), namedRefs(l, new([1]string))
 	if slices.Equal(was, is) {
 		return
 	}

@@ -32,9 +32,15 @@ type State struct {
 	stale         []*board                       // whose head changed since the last digest
 	enc           encoder
 	txn           Txn // reused: one command runs at a time
-	unhashed      []unhashed
-	spare         []*boardpb.Loop // values that nobody has any more, to be used again
+	unhashedLoops []unhashed[boardpb.Loop]
+	unhashedUsage []unhashed[boardpb.Usage]
+	loops         pool[boardpb.Loop, *boardpb.Loop]
+	usages        pool[pooledUsage, *pooledUsage]
 	results       pool[boardpb.Result, *boardpb.Result]
+	resultLists   pool[resultList, *resultList]
+	attempts      pool[onlyAttempt, *onlyAttempt]
+	texts         Texts
+	claimed       claimedPattern
 	leases        pool[boardpb.Lease, *boardpb.Lease]
 	emitted       pool[boardpb.Event, *boardpb.Event]
 	answer        pool[pooledAnswer, *pooledAnswer]
@@ -112,8 +118,8 @@ func (s *State) SetTime(t, wall int64) {
 
 // LeaveResults and ReuseResults end the use of what NewResult gave: somebody goes on with it, or nobody
 // has it.
-func (s *State) LeaveResults() { s.results.leave() }
-func (s *State) ReuseResults() { s.results.release() }
+func (s *State) LeaveResults() { s.results.leave(); s.resultLists.leave() }
+func (s *State) ReuseResults() { s.results.release(); s.resultLists.release() }
 
 // Begin opens an entry; floor is the lowest index a reader's View may have.
 func (s *State) Begin(index, term, floor uint64) {
@@ -132,7 +138,7 @@ func (s *State) End() {
 
 // Digest is the digest of the whole state now.
 func (s *State) Digest() Sum {
-	s.hashLoops()
+	s.hashPutOff()
 	for _, b := range s.stale {
 		fresh := b.headSum()
 		s.sum = s.sum.minus(b.counted).plus(fresh)
@@ -284,8 +290,11 @@ func when(c *boardpb.ClusterRecord, e int64) int64 { return max(e, min(c.GraceUn
 
 // AnyDue tells whether a deadline has passed, of whatever board.
 func (s *State) AnyDue() bool {
-	d, any := s.deadlines.Min()
-	due := any && s.Passed(d.T)
+	due := s.Passed(s.deadlines.floor) // nearly always false, and cheaper than Min
+	if due {
+		d, any := s.deadlines.Min()
+		due = any && s.Passed(d.T)
+	}
 	s.delaysInGrace(func(Deadline) bool { due = true; return false })
 	return due
 }

@@ -26,7 +26,9 @@ type Txn struct {
 	answers []answered
 	events  []*boardpb.Event
 
-	loopCopies []*boardpb.Loop // from CloneLoop
+	unpacked   unpackedLeases
+	shortPast  [2]*packed // room for storeLease
+	doneHeader packed     // the same
 
 	rules    []*ruleIndex  // those that it changed, or counts for
 	groups   []*afterGroup // the same for entries of after
@@ -47,7 +49,7 @@ type Txn struct {
 // staged is the changes to one table: few nearly always, so a list is searched first.
 type staged[V any] struct {
 	list []stagedChange[V]
-	find map[string]int // from stagedList changes on
+	find map[string]int // filled from stagedList changes on
 }
 
 type stagedChange[V any] struct {
@@ -56,10 +58,16 @@ type stagedChange[V any] struct {
 	drop bool
 }
 
-const stagedList = 12
+const (
+	stagedList = 12
+	stagedKept = 2 * MaxEnqueue // changes up to which the map is used again
+)
 
 func (c *staged[V]) lookup(key string) *stagedChange[V] {
-	if c.find != nil {
+	if len(c.find) > 0 {
+		if last := &c.list[len(c.list)-1]; last.key == key {
+			return last
+		}
 		if i, ok := c.find[key]; ok {
 			return &c.list[i]
 		}
@@ -80,10 +88,12 @@ func (c *staged[V]) put(key string, v V, drop bool) {
 	}
 	c.list = append(c.list, stagedChange[V]{key, v, drop})
 	switch {
-	case c.find != nil:
+	case len(c.find) > 0:
 		c.find[key] = len(c.list) - 1
 	case len(c.list) > stagedList:
-		c.find = make(map[string]int, 4*stagedList)
+		if c.find == nil {
+			c.find = make(map[string]int, 4*stagedList)
+		}
 		for i := range c.list {
 			c.find[c.list[i].key] = i
 		}
@@ -91,8 +101,13 @@ func (c *staged[V]) put(key string, v V, drop bool) {
 }
 
 func (c *staged[V]) reset() {
+	if len(c.list) > stagedKept {
+		c.find = nil
+	} else if len(c.find) > 0 {
+		clear(c.find)
+	}
 	clear(c.list)
-	c.list, c.find = c.list[:0], nil
+	c.list = c.list[:0]
 }
 
 func lookup[V any](x *Txn, t *plainTable[V], key string) (V, bool) {
@@ -108,7 +123,11 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 	x := &s.txn
 	x.s, x.b, x.cmd = s, s.boards[boardName], cmd
 	x.Discard()
+	x.unpacked = unpackedLeases{}
 	s.leases.release()
+	s.loops.release()
+	s.usages.release()
+	s.attempts.release()
 	return x
 }
 
@@ -124,7 +143,7 @@ func (x *Txn) Discard() {
 	x.served, x.trimmedOnly = nil, nil
 	x.modified, x.cited, x.oldFrom, x.paths = nil, nil, replaced{}, nil
 	clear(x.events)
-	x.events, x.loopCopies = x.events[:0], x.loopCopies[:0]
+	x.events = x.events[:0]
 	x.s.emitted.release()
 	x.s.answer.release()
 	x.head, x.newPairs, x.compactEvents, x.lostStates = x.b.head, 0, 0, nil
@@ -165,8 +184,10 @@ func (x *Txn) Close() { x.head.closedRev = x.Rev() }
 
 // Key returns the versions of a key, or nil if it has no record.
 func (x *Txn) Key(key string) *Key {
-	k, _ := lookup(x, entryTable, key)
-	return k
+	if at := entryTable.staged(x).lookup(key); at != nil {
+		return at.v
+	}
+	return x.b.key(key)
 }
 
 // Entry returns the newest version of a key, which may be a tombstone, or nil.
@@ -244,7 +265,7 @@ func (x *Txn) Lease(key string) *boardpb.Lease {
 	if at := leaseTable.staged(x).lookup(key); at != nil {
 		return at.v
 	}
-	return x.b.lease(key)
+	return x.LeaseBefore(key)
 }
 
 // PutLease replaces a lease record. Its place in the queue follows from its state, and
@@ -345,17 +366,11 @@ func (x *Txn) LoopByNonce(principal, nonce string) *boardpb.Loop {
 // due asks only for those whose own expiry has passed. What this Txn staged does not show.
 func (x *Txn) Holdings(loop string, limit int, due bool) []string {
 	var keys []string
-	mineFrom := holdings(loop)
-	x.b.holdings.Ascend(mineFrom, func(h string) bool {
-		rest, mine := strings.CutPrefix(h, mineFrom)
-		if !mine || len(keys) == limit {
+	x.b.holdings.Ascend(holding{loop: loop}, func(h holding) bool {
+		if h.loop != loop || len(keys) == limit || due && !x.Passed(int64(h.expires)) {
 			return false
 		}
-		expires, key := splitRevKey(rest)
-		if due && !x.Passed(int64(expires)) {
-			return false
-		}
-		keys = append(keys, key)
+		keys = append(keys, h.key)
 		return true
 	})
 	return keys
@@ -435,11 +450,6 @@ func (x *Txn) rate(principal string) *boardpb.NoteRate {
 	r, _ := lookup(x, rateTable, principal)
 	return &boardpb.NoteRate{Principal: principal, Count: r.GetCount(), Audited: r.GetAudited(), Summed: r.GetSummed()}
 }
-
-// NewEvent is an event for Emit, NewResult the answer to the running command. Operations that run often
-// take them from here, and keep neither: their memory is used again.
-func (x *Txn) NewEvent() *boardpb.Event   { return x.s.emitted.next() }
-func (x *Txn) NewResult() *boardpb.Result { return x.s.results.next() }
 
 // Emit stages an event: who, when and the number are filled in here.
 func (x *Txn) Emit(ev *boardpb.Event) {

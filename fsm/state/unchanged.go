@@ -25,7 +25,7 @@ func (x *Txn) unchangedSince(w Watched, loop string, rev uint64) bool {
 	case boardpb.Surface_SURFACE_KV:
 		return c.noneForgotten() && c.marksAreOld() && allMatching(c, entryTable.on(x.b), c.versionsAreKnown)
 	case boardpb.Surface_SURFACE_LEASE:
-		return c.noneForgotten() && allMatching(c, leaseTable.on(x.b), func(l *leaseRecord) bool { return l.now.Rev <= rev })
+		return c.noneForgotten() && allMatching(c, leaseTable.on(x.b), func(l storedLease) bool { return l.now.Rev <= rev })
 	case boardpb.Surface_SURFACE_PHASE:
 		return x.b.head.executionRev <= rev && allMatching(c, phaseTable.on(x.b), func(p *phaseRecord) bool { return p.now.Rev <= rev })
 	}

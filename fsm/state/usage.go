@@ -1,7 +1,6 @@
 package state
 
 import (
-	"slices"
 	"sort"
 
 	boardpb "raftboard/fsm/pb"
@@ -89,23 +88,40 @@ func (x *Txn) Use(key string, count func(u *boardpb.Usage)) {
 	if s == nil {
 		return
 	}
-	next := &boardpb.Usage{Pattern: s.Pattern.String()}
+	room := x.s.usages.next()
+	next := &room.Usage
+	next.Pattern, next.Work = s.Pattern.String(), room.work[:0]
 	if u := x.usageOf(s); u != nil {
-		next = CloneUsage(u)
+		copyUsage(next, u)
 	}
 	count(next)
 	usageTable.put(x, next.Pattern, next, false)
 }
 
+// pooledUsage has room for its Work.
+type pooledUsage struct {
+	boardpb.Usage
+	work [workBuckets]uint64
+}
+
 // Worked adds one time from claim to complete.
 func Worked(u *boardpb.Usage, ms int64) {
-	work := slices.Clone(u.Work)
 	i := workBucket(ms)
-	for len(work) <= i {
-		work = append(work, 0)
+	for len(u.Work) <= i {
+		u.Work = append(u.Work, 0)
 	}
-	work[i]++
-	u.Work = work
+	u.Work[i]++
+}
+
+func (x *Txn) commitUsage(at uint64) {
+	for _, ch := range usageTable.staged(x).list {
+		if ch.drop {
+			x.s.hashPutOff()
+			x.account(usageTable.on(x.b).drop(at, ch.key), Sum{})
+		} else {
+			copyUsage(changeInPlace(x, at, usageTable, ch.key, &x.s.unhashedUsage), ch.v)
+		}
+	}
 }
 
 // forgetUsage drops what was counted of namespaces that a new table no longer has.

@@ -245,7 +245,7 @@ func (b *Board) Lease(key string) *boardpb.Lease {
 	if b.past != nil {
 		return b.past.lease(rec).lease()
 	}
-	return rec.current().lease()
+	return rec.now.lease()
 }
 
 func (b *Board) Leases(from string, each func(key string, l *boardpb.Lease) bool) {
@@ -285,7 +285,7 @@ func (b *Board) packedLeases(from string, each func(key string, l *packed) bool)
 	if b.past != nil {
 		b.past.miss(b.past.forgotten)
 	}
-	leaseTable.in(b.published).ascend(from, b.at, func(key string, rec *leaseRecord) bool {
+	leaseTable.in(b.published).ascend(from, b.at, func(key string, rec storedLease) bool {
 		l := rec.now
 		if b.past != nil {
 			l = b.past.lease(rec)

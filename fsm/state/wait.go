@@ -270,7 +270,7 @@ func (x *Txn) ChangesWork() bool {
 		}
 	}
 	for i := range leaseTable.staged(x).list {
-		if isDelayed(x.b.lease(leaseTable.staged(x).list[i].key)) {
+		if was := x.b.packedLease(leaseTable.staged(x).list[i].key); was != nil && was.status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED {
 			return true
 		}
 	}

@@ -150,14 +150,15 @@ func (x *Txn) Answer(loop string, seq uint64) *boardpb.Kept {
 // NewAnswer is what PutAnswer takes. Its memory is used again after the commit.
 func (x *Txn) NewAnswer() *boardpb.Kept {
 	a := x.s.answer.next()
-	a.BodyHash = a.hash[:0]
+	a.BodyHash, a.Numbers = a.hash[:0], a.numbers[:0]
 	return &a.Kept
 }
 
-// pooledAnswer has room for its BodyHash.
+// pooledAnswer has room for its BodyHash, and for the Numbers of a completion.
 type pooledAnswer struct {
 	boardpb.Kept
-	hash [16]byte
+	hash    [16]byte
+	numbers [4]uint64
 }
 
 // PutAnswer remembers what a loop was answered to a seq, under its AnswerID.
@@ -253,16 +254,25 @@ func (x *Txn) commitForgotten(at uint64, ch *answered) {
 // window is that of a loop, to be changed: what a View may hold is copied.
 func (b *board) window(at uint64, loop string) *window {
 	r := windowTable.on(b).record(loop)
-	if r != nil && r.head.Load().at == at {
+	if r != nil && r.head.Load().stamp == at {
 		return r.newest()
 	}
-	next := &window{}
+	next := new(struct { // one allocation for a loop that has one call in flight
+		window
+		link version[*window]
+		few  [2]answer
+	})
+	next.answers = next.few[:0]
 	if r != nil {
 		was := r.newest()
-		next.text, next.answers = was.text, append(make([]answer, 0, len(was.answers)*3/2+2), was.answers...)
+		if len(was.answers) > len(next.few) {
+			next.answers = make([]answer, 0, len(was.answers)*3/2+2)
+		}
+		next.text, next.answers = was.text, append(next.answers, was.answers...)
 	}
-	windowTable.on(b).put(at, loop, next, Sum{})
-	return next
+	next.link.stamp, next.link.value = at, &next.window
+	windowTable.on(b).link(loop, &next.link)
+	return &next.window
 }
 
 // loadKept takes a remembered answer from a snapshot.

@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// postDecoder reads the two commands that post many items: an Enqueue, and a txn of sets. It uses the memory
+// of their members again in the next entry.
+type postDecoder struct {
+	items reused[boardpb.Item]
+	sets  reused[setSlot]
+}
+
+type setSlot struct {
+	op  boardpb.TxnOp
+	arm boardpb.TxnOp_Set
+	set boardpb.Set
+}
+
+// reused hands out zero values until they are taken back.
+type reused[T any] struct {
+	room []*T
+	used int
+}
+
+func (r *reused[T]) next() *T {
+	if r.used == len(r.room) {
+		r.room = append(r.room, new(T))
+	}
+	r.used++
+	return r.room[r.used-1]
+}
+
+func (r *reused[T]) release() {
+	for _, v := range r.room[:r.used] {
+		*v = *new(T)
+	}
+	if r.used = 0; len(r.room) > slotsKept {
+		r.room = slices.Clone(r.room[:slotsKept])
+	}
+}
+
+func (d *postDecoder) release() {
+	d.items.release()
+	d.sets.release()
+}
+
+// eachMember gives take the messages that one field of b repeats, and leaves the other fields to protobuf.
+func eachMember(b []byte, num protowire.Number, to proto.Message, take func([]byte) bool) bool {
+	for len(b) > 0 {
+		f, rest, ok := next(b)
+		switch {
+		case !ok:
+		case f.is(num, protowire.BytesType):
+			ok = take(f.bytes)
+		default:
+			ok = proto.UnmarshalOptions{Merge: true}.Unmarshal(b[:len(b)-len(rest)], to) == nil
+		}
+		if b = rest; !ok {
+			return false
+		}
+	}
+	return true
+}
+
+func (d *postDecoder) enqueue(b []byte, c *boardpb.Command) bool {
+	o := new(boardpb.Enqueue)
+	c.Op = &boardpb.Command_Enqueue{Enqueue: o}
+	return eachMember(b, 1, o, func(b []byte) bool {
+		item := d.items.next()
+		o.Items = append(o.Items, item)
+		return decodeItem(b, item) || proto.Unmarshal(b, item) == nil
+	})
+}
+
+func decodeItem(b []byte, item *boardpb.Item) bool {
+	return inOrder(b, func(f field) (ok bool) {
+		switch {
+		case f.is(1, protowire.BytesType):
+			item.Key, ok = text(f.bytes)
+		case f.is(2, protowire.BytesType):
+			item.Value, ok = slices.Clip(f.bytes), true // the state copies what it keeps
+		case f.is(3, protowire.VarintType):
+			item.Priority, ok = new(uint32(f.number)), true
+		}
+		return ok
+	})
+}
+
+func (d *postDecoder) txn(b []byte, c *boardpb.Command) bool {
+	o := new(boardpb.Txn)
+	c.Op = &boardpb.Command_Txn{Txn: o}
+	return eachMember(b, 2, o, func(b []byte) bool {
+		s := d.sets.next()
+		s.op.Op, s.arm.Set, o.Ops = &s.arm, &s.set, append(o.Ops, &s.op)
+		f, rest, ok := next(b)
+		return ok && len(rest) == 0 && f.is(1, protowire.BytesType) && decodeSet(f.bytes, &s.set) || proto.Unmarshal(b, &s.op) == nil
+	})
+}

@@ -1,0 +1,156 @@
+package state
+
+import (
+	"bytes"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Most items are posted, claimed once and done, and their three states say nearly the same. One folded
+// record then stands for all three: a few numbers of the earlier states, and the done state without what
+// it says twice. Its digest is the sum of the three.
+//
+// A record is folded only if unfolding it gives the earlier states back byte for byte. So no answer,
+// digest or snapshot depends on which records are folded.
+
+const (
+	foldedStates = 3
+	foldedFlag   = 1 << 8 // in packed.Version, above the status
+)
+
+func (p *packed) isFolded() bool { return p != nil && p.Version&foldedFlag != 0 }
+
+// beforeDone is what the earlier states say beyond the done one.
+type beforeDone struct {
+	readyRev, heldRev    uint64
+	heartbeat, expiresBy int64 // how far the completion renewed the lease
+	maxAttempts          uint32
+	timeLimitMs          int64
+}
+
+func (e *encoder) writeBeforeDone(was beforeDone, doneRev uint64) {
+	e.u64(doneRev - was.heldRev)
+	e.u64(was.heldRev - was.readyRev)
+	e.i64(was.heartbeat)
+	e.i64(was.expiresBy)
+	e.u64(uint64(was.maxAttempts))
+	e.i64(was.timeLimitMs)
+}
+
+// readFolded begins to read a folded record. The reader then stands at the done state.
+func (p *packed) readFolded() (r reader, was beforeDone) {
+	r = p.reader()
+	was.heldRev = p.Rev - r.u64()
+	was.readyRev = was.heldRev - r.u64()
+	was.heartbeat, was.expiresBy, was.maxAttempts, was.timeLimitMs = r.i64(), r.i64(), r.u32(), r.i64()
+	return r, was
+}
+
+// readDone reads the done state. The record has the ref of the result in the place of the key if that ref
+// begins with the key, and leaves out a sole attempt that the other fields describe.
+func (p *packed) readDone(l *boardpb.Lease, room *attemptRoom) beforeDone {
+	r, was := p.readFolded()
+	r.attempts = room
+	r.lease(l)
+	if key, _, isRef := strings.Cut(l.Key, "@"); isRef {
+		l.Key, l.ResultRef = key, l.Key
+	}
+	if l.Previous == nil {
+		l.Previous = room.extend(nil)
+		*l.Previous[0] = boardpb.Previous{Owner: l.Owner, Loop: l.Loop, Generation: l.Generation, EndedBy: l.EndedBy, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}
+	}
+	return was
+}
+
+func repeatsLease(p *boardpb.Previous, l *boardpb.Lease) bool {
+	return p.Owner == l.Owner && p.Loop == l.Loop && p.Generation == l.Generation && p.EndedBy == l.EndedBy &&
+		p.EndedTMs == l.EndedTMs && p.EndedWallMs == l.EndedWallMs && p.Reason == "" && len(p.PartialRefs) == 0 && p.PartialOmitted == 0
+}
+
+// undoCompletion turns a done state into the held one, and undoClaim turns that into the ready one.
+func (was beforeDone) undoCompletion(l *boardpb.Lease) {
+	l.State, l.Rev, l.MaxAttempts, l.TimeLimitMs = boardpb.LeaseState_LEASE_STATE_HELD, was.heldRev, was.maxAttempts, was.timeLimitMs
+	l.HeartbeatTMs, l.ExpiresTMs = l.HeartbeatTMs-was.heartbeat, l.ExpiresTMs-was.expiresBy
+	l.EndedBy, l.EndedTMs, l.EndedWallMs, l.ResultRef, l.Previous = boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, 0, "", nil
+}
+
+func (was beforeDone) undoClaim(l *boardpb.Lease) {
+	l.State, l.Rev, l.First, l.Generation, l.QueuePos = boardpb.LeaseState_LEASE_STATE_FREE, was.readyRev, true, l.Generation-1, l.PostedPos
+	l.Owner, l.Loop, l.GrantSeq, l.LetGo, l.Attempts, l.MaxAttempts, l.TimeLimitMs = "", "", 0, false, 0, 0, 0
+	l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs, l.ExpiresTMs, l.DurationMs = 0, 0, 0, 0, 0
+}
+
+// mayFold tells whether fold is worth trying on a state.
+func mayFold(l *boardpb.Lease) bool {
+	return isDone(l) && len(l.Previous) == 1 && len(l.Needs)+len(l.After) == 0 && !strings.Contains(l.Key, "@")
+}
+
+// fold makes one record of the three states of an item, or returns nil. done has passed mayFold, held is the
+// message of past[1], and sum is the digest of all three.
+func (e *encoder) fold(past []*packed, held, done *boardpb.Lease, sum Sum) *packed {
+	was := beforeDone{past[0].Rev, held.Rev, done.HeartbeatTMs - held.HeartbeatTMs, done.ExpiresTMs - held.ExpiresTMs, held.MaxAttempts, held.TimeLimitMs}
+	var l boardpb.Lease
+	gives := func(p *packed) bool {
+		e.writeLease("", &l)
+		return p.large() == nil && bytes.Equal(e.written(), p.text())
+	}
+	copyLease(&l, done)
+	if was.undoCompletion(&l); !gives(past[1]) {
+		return nil
+	}
+	if was.undoClaim(&l); !gives(past[0]) {
+		return nil
+	}
+	copyLease(&l, done)
+	if suffix, own := strings.CutPrefix(l.ResultRef, l.Key); own && strings.HasPrefix(suffix, "@") {
+		l.Key, l.ResultRef = l.ResultRef, ""
+	}
+	if repeatsLease(l.Previous[0], &l) {
+		l.Previous = nil
+	}
+	e.start('L', "")
+	e.writeBeforeDone(was, l.Rev)
+	e.writeLeaseFields(&l)
+	if len(e.written()) > largeLeaseBytes {
+		return nil
+	}
+	header := leaseHeader(done, sum)
+	header.Version |= foldedFlag
+	return e.pack(header)
+}
+
+// eachFolded reads the three states of a folded record into l, the newest first, and calls each with their places.
+func (p *packed) eachFolded(l *boardpb.Lease, room *attemptRoom, each func(i int)) {
+	was := p.readDone(l, room)
+	each(2)
+	was.undoCompletion(l)
+	each(1)
+	was.undoClaim(l)
+	each(0)
+}
+
+// unfold makes the three states of a folded record.
+func (p *packed) unfold(board string) (rec leaseRecord) {
+	var all [foldedStates]*packed
+	e := encoder{b: make([]byte, 0, largeLeaseBytes)}
+	var l boardpb.Lease
+	p.eachFolded(&l, nil, func(i int) { all[i] = e.packLease(board, &l) })
+	rec.past.push(all[0])
+	rec.past.push(all[1])
+	rec.now = all[2]
+	return rec
+}
+
+// putFolded exports the three states of a folded record, oldest first.
+func (x *exporter) putFolded(p *packed) bool {
+	var l boardpb.Lease
+	p.eachFolded(&l, &x.attempts, func(i int) {
+		x.enc.writeLease("", &l)
+		if x.pages == nil { // a message shares the bytes that it was read from
+			x.unfolded[i] = nil
+		}
+		x.unfolded[i] = append(x.unfolded[i][:0], x.enc.written()...)
+	})
+	return x.putText(kindLease, x.unfolded[0]) && x.putText(kindLease, x.unfolded[1]) && x.putText(kindLease, x.unfolded[2])
+}

@@ -1,0 +1,46 @@
+package state
+
+// Nearly every command changes its loop, and every completion the usage of its namespace. The same ones
+// change many times in one log entry. So each gets one message for the entry, which commits change in place,
+// and its digest is put off until somebody asks for the state's.
+
+// unhashed is a record whose newest value is in no digest yet. It has the zero Sum meanwhile.
+type unhashed[T any] struct {
+	b      *board
+	record *summed[*T]
+}
+
+// changeInPlace returns the message that a record has for this log entry, which the caller must fill.
+func changeInPlace[T any](x *Txn, at uint64, of *plainTable[*T], key string, putOff *[]unhashed[T]) *T {
+	t := of.on(x.b)
+	known, v := t.find(key) != nil, t.unshown(at, key)
+	if v == nil {
+		both := new(struct {
+			link  version[*T]
+			value T
+		})
+		both.link.stamp, both.link.value = at, &both.value
+		v = &both.link
+		t.link(key, v)
+	}
+	if r := t.find(key); !known || r.sum != (Sum{}) {
+		x.account(r.sum, Sum{})
+		r.sum, *putOff = Sum{}, append(*putOff, unhashed[T]{x.b, r})
+	}
+	return v.value
+}
+
+// hashPutOff brings the digest up to date.
+func (s *State) hashPutOff() {
+	hashAll(s, &s.unhashedLoops, (*encoder).loop)
+	hashAll(s, &s.unhashedUsage, (*encoder).usage)
+}
+
+func hashAll[T any](s *State, putOff *[]unhashed[T], hash func(*encoder, string, *T) Sum) {
+	for _, u := range *putOff {
+		u.record.sum = hash(&s.enc, u.b.name, u.record.newest())
+		u.b.sum, s.sum = u.b.sum.plus(u.record.sum), s.sum.plus(u.record.sum)
+	}
+	clear(*putOff)
+	*putOff = (*putOff)[:0]
+}

@@ -1,0 +1,87 @@
+package state
+
+// keyDirectory finds the versions of a key and its lease with one lookup. The tables of entries and of leases
+// share it, and each has an ordered index of its own. Only the apply goroutine uses it.
+type keyDirectory struct {
+	all    map[string]*keyRecords
+	recent [2]recentKey // the last first: a command asks many times for one key, or for a finished item and the next
+	meter  *meter
+}
+
+type recentKey struct {
+	key     string
+	records *keyRecords // nil: there are none
+}
+
+// keyRecords is all that a board has under one key. At least one of its records has a value.
+type keyRecords struct {
+	key     string // the one copy that the indexes keep
+	entries Record[*Key]
+	lease   Record[storedLease]
+}
+
+func entriesOf(r *keyRecords) *Record[*Key]      { return &r.entries }
+func leaseOf(r *keyRecords) *Record[storedLease] { return &r.lease }
+
+// find returns the records of a key, or nil.
+func (d *keyDirectory) find(key string) *keyRecords {
+	if d.recent[0].key != key {
+		if d.recent[1].key != key {
+			d.meter.spend(1)
+			d.recent[1] = recentKey{key, d.all[key]}
+		}
+		d.recent[0], d.recent[1] = d.recent[1], d.recent[0]
+	}
+	return d.recent[0].records
+}
+
+// findOrAdd is find for a caller that is about to give the key a value.
+func (d *keyDirectory) findOrAdd(key string) *keyRecords {
+	r := d.find(key)
+	if r == nil {
+		r = &keyRecords{key: key}
+		d.all[key], d.recent[0].records = r, r
+	}
+	return r
+}
+
+// dropIfEmpty forgets a key that has lost its last value.
+func (d *keyDirectory) dropIfEmpty(key string) {
+	if r := d.find(key); !r.entries.live() && !r.lease.live() {
+		delete(d.all, key)
+		d.recent = [2]recentKey{}
+	}
+}
+
+// keptKey returns the copy of a key that the board keeps anyway. Another one may be part of a record or
+// of a command, which an index must not keep alive.
+func (b *board) keptKey(key string) string {
+	if r := b.keys.find(key); r != nil {
+		return r.key
+	}
+	return key
+}
+
+// keyRef is keptKey in half the room, for the orders that have several places for each item.
+func (b *board) keyRef(key string) *string {
+	if r := b.keys.find(key); r != nil {
+		return &r.key
+	}
+	return new(key)
+}
+
+// key returns the committed versions of a key, or nil.
+func (b *board) key(key string) *Key {
+	if r := b.keys.find(key); r != nil {
+		return r.entries.value()
+	}
+	return nil
+}
+
+// storedLease returns the committed lease record of a key, which is empty if it has none.
+func (b *board) storedLease(key string) storedLease {
+	if r := b.keys.find(key); r != nil {
+		return r.lease.value()
+	}
+	return storedLease{}
+}

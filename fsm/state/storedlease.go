@@ -1,0 +1,178 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+var leaseTable = new(table[storedLease, *boardpb.Lease]) // constant: by key
+
+// storedLease is a lease record as its table holds it. Its zero value is no record.
+type storedLease struct {
+	now  *packed
+	past *series[*packed] // nil if it has no earlier states, or if now is folded and stands for them too
+}
+
+// leaseWithPast is the place of a lease in its table together with its earlier states, in one allocation.
+type leaseWithPast struct {
+	link  version[storedLease]
+	past  series[*packed]
+	first [2]*packed
+}
+
+func (s storedLease) sum() Sum {
+	switch {
+	case s.now == nil:
+		return Sum{}
+	case s.past == nil:
+		return s.now.sum
+	}
+	return s.now.sum.plus(s.past.total)
+}
+
+// earlier is how many earlier states there are.
+func (s storedLease) earlier() int {
+	switch {
+	case s.past != nil:
+		return len(s.past.versions)
+	case s.now.isFolded():
+		return foldedStates - 1
+	}
+	return 0
+}
+
+// states lists the states of a record. For a folded one it makes them anew, with the digests that they have on a board.
+func (s storedLease) states(board string) leaseRecord {
+	switch {
+	case s.past != nil:
+		return leaseRecord{s.now, *s.past}
+	case s.now.isFolded():
+		return s.now.unfold(board)
+	}
+	return leaseRecord{now: s.now}
+}
+
+// eachReplacement calls each for the revs that replaced the earlier states.
+func (s storedLease) eachReplacement(each func(by uint64)) {
+	if s.now.isFolded() {
+		_, was := s.now.readFolded()
+		each(was.heldRev)
+		each(s.now.Rev)
+		return
+	}
+	rec := s.states("")
+	for i := range rec.past.versions {
+		each(rec.replacedAt(i))
+	}
+}
+
+// putLease stores the states of a lease. It copies a list of earlier states that would fit into Txn.shortPast.
+func (b *board) putLease(at uint64, key string, rec leaseRecord) {
+	if len(rec.past.versions) == 0 {
+		leaseTable.on(b).link(key, &version[storedLease]{stamp: at, value: storedLease{now: rec.now}})
+		return
+	}
+	stored := &leaseWithPast{past: rec.past}
+	if len(rec.past.versions) <= len(stored.first) {
+		stored.past.versions, stored.past.waste = append(stored.first[:0], rec.past.versions...), 0
+	}
+	stored.link.stamp, stored.link.value = at, storedLease{rec.now, &stored.past}
+	leaseTable.on(b).link(key, &stored.link)
+}
+
+func (b *board) packedLease(key string) *packed { return b.storedLease(key).now }
+
+// lease makes a message of the committed lease of a key, or returns nil.
+func (b *board) lease(key string) *boardpb.Lease { return b.packedLease(key).lease() }
+
+// unpackedLeases are the committed leases that the open Txn has read last, as messages from the pool.
+type unpackedLeases struct {
+	recent [4]unpackedLease
+	next   int
+}
+
+type unpackedLease struct {
+	from  *packed
+	lease *boardpb.Lease
+}
+
+// LeaseBefore returns the lease of a key as it was before this Txn, or nil. It is valid until the next Txn begins.
+func (x *Txn) LeaseBefore(key string) *boardpb.Lease {
+	p := x.b.packedLease(key)
+	if p == nil {
+		return nil
+	}
+	for _, u := range &x.unpacked.recent {
+		if u.from == p {
+			return u.lease
+		}
+	}
+	l := x.s.leases.next()
+	p.readLease(l)
+	x.unpacked.recent[x.unpacked.next] = unpackedLease{p, l}
+	x.unpacked.next = (x.unpacked.next + 1) % len(x.unpacked.recent)
+	return l
+}
+
+// storeLease gives a lease record its next state, or drops it if that is nil.
+func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
+	b, e, was := x.b, &x.s.enc, x.b.storedLease(key)
+	if was.now == nil || begunAnew(was.now, l) {
+		was.eachReplacement(func(by uint64) { b.old.Delete(replaced{by, ofLease, b.keyRef(key)}) })
+		if l == nil {
+			leaseTable.on(b).drop(at, key)
+		} else {
+			b.putLease(at, key, leaseRecord{now: e.repackLease(b.name, l, was.now)})
+		}
+		return
+	}
+	before := was.states(b.name)
+	next := before
+	if len(next.past.versions) < len(x.shortPast) {
+		next.past.versions = append(x.shortPast[:0], next.past.versions...)
+		defer clear(x.shortPast[:])
+	}
+	folds := mayFold(l) && len(before.past.versions) == 1 && before.now.Rev != l.Rev
+	if folds { // so that the done state is not packed only to be thrown away
+		x.doneHeader = leaseHeader(l, e.lease(b.name, l))
+		succeed(x, stateOf{ofLease, key}, &next, before.now, &x.doneHeader)
+	} else {
+		succeed(x, stateOf{ofLease, key}, &next, before.now, e.repackLease(b.name, l, before.now))
+	}
+	followStates(b, stateOf{ofLease, key}, &before, &next)
+	if folds && len(next.past.versions) == foldedStates-1 {
+		if all := e.fold(next.past.versions, x.LeaseBefore(key), l, next.sum()); all != nil {
+			next, folds = leaseRecord{now: all}, false
+		}
+	}
+	if folds {
+		next.now = e.packLease(b.name, l)
+	}
+	b.putLease(at, key, next)
+}
+
+// loadLease adds states of one lease, oldest first.
+func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
+	was := b.storedLease(key) // of a forged file: there they may be anywhere
+	rec := was.states(b.name)
+	if was.now != nil {
+		s.forgetLease(b, was.now.lease())
+	} else {
+		rec.past.versions = s.txn.shortPast[:0]
+		defer clear(s.txn.shortPast[:])
+	}
+	for _, p := range states {
+		if rec.now != nil {
+			rec.past.push(rec.now)
+		}
+		rec.now, sum = p, sum.plus(p.sum)
+	}
+	l := peek.of(rec.now)
+	s.rememberLease(b, l)
+	if len(rec.past.versions) == foldedStates-1 && mayFold(l) {
+		var held boardpb.Lease
+		rec.past.versions[1].readLease(&held)
+		if all := s.enc.fold(rec.past.versions, &held, l, rec.sum()); all != nil {
+			rec = leaseRecord{now: all}
+		}
+	}
+	b.putLease(0, key, rec)
+	return sum
+}
