@@ -157,7 +157,7 @@ func (d *decoder) command(b []byte, s *slot) bool {
 			ok = s.done.decode(f.bytes, &d.steps.keys)
 		case f.is(70, protowire.BytesType):
 			ok = d.posts.enqueue(f.bytes, c)
-		case f.is(72, protowire.BytesType):
+		case f.is(183, protowire.BytesType):
 			c.Op, ok = &s.work.op, d.steps.batch(f.bytes, &s.work)
 		case f.kind == protowire.BytesType && f.num != 9:
 			ok = s.op(f.num, f.bytes)

@@ -2,11 +2,13 @@ package fsm
 
 import (
 	"slices"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // postDecoder reads the two commands that post many items: an Enqueue, and a txn of sets. It uses the memory
@@ -14,6 +16,7 @@ import (
 type postDecoder struct {
 	items reused[boardpb.Item]
 	sets  reused[setSlot]
+	keys  state.Texts // the state makes its own copy of a key
 }
 
 type setSlot struct {
@@ -74,15 +77,15 @@ func (d *postDecoder) enqueue(b []byte, c *boardpb.Command) bool {
 	return eachMember(b, 1, o, func(b []byte) bool {
 		item := d.items.next()
 		o.Items = append(o.Items, item)
-		return decodeItem(b, item) || proto.Unmarshal(b, item) == nil
+		return d.item(b, item) || proto.Unmarshal(b, item) == nil
 	})
 }
 
-func decodeItem(b []byte, item *boardpb.Item) bool {
+func (d *postDecoder) item(b []byte, item *boardpb.Item) bool {
 	return inOrder(b, func(f field) (ok bool) {
 		switch {
 		case f.is(1, protowire.BytesType):
-			item.Key, ok = text(f.bytes)
+			item.Key, ok = d.keys.Of(f.bytes), utf8.Valid(f.bytes)
 		case f.is(2, protowire.BytesType):
 			item.Value, ok = slices.Clip(f.bytes), true // the state copies what it keeps
 		case f.is(3, protowire.VarintType):

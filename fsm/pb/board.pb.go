@@ -1654,7 +1654,6 @@ type Command struct {
 	//	*Command_WaitCancel
 	//	*Command_Enqueue
 	//	*Command_Purge
-	//	*Command_WorkBatch
 	//	*Command_PhaseDefine
 	//	*Command_PhaseLock
 	//	*Command_PhaseRenew
@@ -1690,6 +1689,7 @@ type Command struct {
 	//	*Command_LockPaths
 	//	*Command_UnlockPaths
 	//	*Command_MarkRead
+	//	*Command_WorkBatch
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2162,15 +2162,6 @@ func (x *Command) GetPurge() *Purge {
 	return nil
 }
 
-func (x *Command) GetWorkBatch() *WorkBatch {
-	if x != nil {
-		if x, ok := x.Op.(*Command_WorkBatch); ok {
-			return x.WorkBatch
-		}
-	}
-	return nil
-}
-
 func (x *Command) GetPhaseDefine() *PhaseDefine {
 	if x != nil {
 		if x, ok := x.Op.(*Command_PhaseDefine); ok {
@@ -2486,6 +2477,15 @@ func (x *Command) GetMarkRead() *MarkRead {
 	return nil
 }
 
+func (x *Command) GetWorkBatch() *WorkBatch {
+	if x != nil {
+		if x, ok := x.Op.(*Command_WorkBatch); ok {
+			return x.WorkBatch
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -2654,10 +2654,6 @@ type Command_Purge struct {
 	Purge *Purge `protobuf:"bytes,71,opt,name=purge,proto3,oneof"`
 }
 
-type Command_WorkBatch struct {
-	WorkBatch *WorkBatch `protobuf:"bytes,72,opt,name=work_batch,json=workBatch,proto3,oneof"`
-}
-
 type Command_PhaseDefine struct {
 	// phases
 	PhaseDefine *PhaseDefine `protobuf:"bytes,80,opt,name=phase_define,json=phaseDefine,proto3,oneof"`
@@ -2803,6 +2799,11 @@ type Command_MarkRead struct {
 	MarkRead *MarkRead `protobuf:"bytes,182,opt,name=mark_read,json=markRead,proto3,oneof"`
 }
 
+type Command_WorkBatch struct {
+	// batches
+	WorkBatch *WorkBatch `protobuf:"bytes,183,opt,name=work_batch,json=workBatch,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -2883,8 +2884,6 @@ func (*Command_Enqueue) isCommand_Op() {}
 
 func (*Command_Purge) isCommand_Op() {}
 
-func (*Command_WorkBatch) isCommand_Op() {}
-
 func (*Command_PhaseDefine) isCommand_Op() {}
 
 func (*Command_PhaseLock) isCommand_Op() {}
@@ -2954,6 +2953,8 @@ func (*Command_LockPaths) isCommand_Op() {}
 func (*Command_UnlockPaths) isCommand_Op() {}
 
 func (*Command_MarkRead) isCommand_Op() {}
+
+func (*Command_WorkBatch) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -14632,7 +14633,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xca)\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xcb)\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -14692,9 +14693,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vwait_cancel\x18E \x01(\v2\x1e.raftboard.board.v1.WaitCancelH\x00R\n" +
 	"waitCancel\x127\n" +
 	"\aenqueue\x18F \x01(\v2\x1b.raftboard.board.v1.EnqueueH\x00R\aenqueue\x121\n" +
-	"\x05purge\x18G \x01(\v2\x19.raftboard.board.v1.PurgeH\x00R\x05purge\x12>\n" +
-	"\n" +
-	"work_batch\x18H \x01(\v2\x1d.raftboard.board.v1.WorkBatchH\x00R\tworkBatch\x12D\n" +
+	"\x05purge\x18G \x01(\v2\x19.raftboard.board.v1.PurgeH\x00R\x05purge\x12D\n" +
 	"\fphase_define\x18P \x01(\v2\x1f.raftboard.board.v1.PhaseDefineH\x00R\vphaseDefine\x12>\n" +
 	"\n" +
 	"phase_lock\x18Q \x01(\v2\x1d.raftboard.board.v1.PhaseLockH\x00R\tphaseLock\x12A\n" +
@@ -14743,7 +14742,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"lock_paths\x18\xb4\x01 \x01(\v2\x1d.raftboard.board.v1.LockPathsH\x00R\tlockPaths\x12E\n" +
 	"\funlock_paths\x18\xb5\x01 \x01(\v2\x1f.raftboard.board.v1.UnlockPathsH\x00R\vunlockPaths\x12<\n" +
-	"\tmark_read\x18\xb6\x01 \x01(\v2\x1c.raftboard.board.v1.MarkReadH\x00R\bmarkReadB\x04\n" +
+	"\tmark_read\x18\xb6\x01 \x01(\v2\x1c.raftboard.board.v1.MarkReadH\x00R\bmarkRead\x12?\n" +
+	"\n" +
+	"work_batch\x18\xb7\x01 \x01(\v2\x1d.raftboard.board.v1.WorkBatchH\x00R\tworkBatchB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -16376,42 +16377,42 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	57,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	67,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	70,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	62,  // 46: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	84,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	88,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	89,  // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	90,  // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	91,  // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	92,  // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	93,  // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	94,  // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	95,  // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	139, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	140, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	141, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	142, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	143, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	144, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	145, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	146, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	147, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	148, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	149, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	150, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	151, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	152, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	153, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	154, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	155, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	156, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	157, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	72,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	73,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	74,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	76,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	81,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	82,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	158, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	84,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	88,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	89,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	90,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	91,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	92,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	93,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	94,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	95,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	139, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	140, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	141, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	142, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	143, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	144, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	145, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	146, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	147, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	148, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	149, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	150, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	151, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	152, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	153, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	154, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	155, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	156, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	157, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	72,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	73,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	74,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	76,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	81,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	82,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	158, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	62,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	114, // 82: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	16,  // 83: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	100, // 84: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
@@ -16618,7 +16619,6 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_WaitCancel)(nil),
 		(*Command_Enqueue)(nil),
 		(*Command_Purge)(nil),
-		(*Command_WorkBatch)(nil),
 		(*Command_PhaseDefine)(nil),
 		(*Command_PhaseLock)(nil),
 		(*Command_PhaseRenew)(nil),
@@ -16654,6 +16654,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_LockPaths)(nil),
 		(*Command_UnlockPaths)(nil),
 		(*Command_MarkRead)(nil),
+		(*Command_WorkBatch)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{

@@ -59,7 +59,7 @@ func (e *encoder) body(c *boardpb.Command) bool {
 	case *boardpb.Command_Txn:
 		e.txn(o.Txn)
 	case *boardpb.Command_WorkBatch:
-		e.u64(72)
+		e.u64(183)
 		e.workBatch(o.WorkBatch)
 	default:
 		return false

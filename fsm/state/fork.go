@@ -113,7 +113,7 @@ func (f *forking) leases() {
 			copies = append(copies, f.s.enc.packLease(b.name, &l))
 		}
 		if len(copies) > 0 {
-			b.sum = b.sum.plus(f.s.loadLease(b, strings.Clone(l.Key), copies, &f.peek))
+			b.sum = b.sum.plus(f.s.loadLease(b, l.Key, copies, &f.peek))
 			b.head.liveBytes += leaseOverhead + pastOverhead*uint64(len(copies)-1) + listBytes(&l)
 		}
 		return true

@@ -1,5 +1,7 @@
 package state
 
+import "strings"
+
 // keyDirectory finds the versions of a key and its lease with one lookup. The tables of entries and of leases
 // share it, and each has an ordered index of its own. Only the apply goroutine uses it.
 type keyDirectory struct {
@@ -18,6 +20,26 @@ type keyRecords struct {
 	key     string // the one copy that the indexes keep
 	entries Record[*Key]
 	lease   Record[storedLease]
+}
+
+// newKeyRecords copies the key, a short one into the same allocation.
+func newKeyRecords(key string) *keyRecords {
+	switch {
+	case len(key) <= 16:
+		r := new(withRoomForKey[[16]byte])
+		r.key = sharedString(append(r.room[:0], key...))
+		return &r.keyRecords
+	case len(key) <= 32:
+		r := new(withRoomForKey[[32]byte])
+		r.key = sharedString(append(r.room[:0], key...))
+		return &r.keyRecords
+	}
+	return &keyRecords{key: strings.Clone(key)}
+}
+
+type withRoomForKey[Room any] struct {
+	keyRecords
+	room Room
 }
 
 func entriesOf(r *keyRecords) *Record[*Key]      { return &r.entries }
@@ -39,8 +61,8 @@ func (d *keyDirectory) find(key string) *keyRecords {
 func (d *keyDirectory) findOrAdd(key string) *keyRecords {
 	r := d.find(key)
 	if r == nil {
-		r = &keyRecords{key: key}
-		d.all[key], d.recent[0].records = r, r
+		r = newKeyRecords(key)
+		d.all[r.key], d.recent[0].records = r, r
 	}
 	return r
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
@@ -284,7 +283,7 @@ func (l *Loader) settle() {
 	if len(l.gathered) == 0 {
 		return
 	}
-	if key := strings.Clone(l.gathered[0].key()); l.kind == kindEntry {
+	if key := l.gathered[0].key(); l.kind == kindEntry {
 		l.account(l.last.loadKey(key, l.gathered))
 	} else {
 		l.account(l.s.loadLease(l.last, key, l.gathered, &l.peek))
