@@ -68,6 +68,7 @@ func workEntries(t testing.TB, items, size int) (r budgetRig, logs []*raft.Log) 
 				batch.Steps = append(batch.Steps, step)
 			}
 		}
+		r.now++ // or a batch could skip the sign of life of each loop
 		logs = append(logs, r.entry(commands...))
 	}
 	return r, logs

@@ -78,7 +78,7 @@ func leftToExpire(op *history.Op) (leases []leaseName) {
 }
 
 func countStep(n map[State]int, r *history.Applied) {
-	if r.Batch == nil || r.Result.Outcome != boardpb.Outcome_OUTCOME_OK {
+	if r.Batch == nil || r.Result.Code != boardpb.Code_CODE_UNSPECIFIED {
 		return
 	}
 	if n[BatchedStep]++; r.Command.Loop != r.Batch.Command.Loop {

@@ -13,6 +13,7 @@ import (
 const (
 	batchOneIn = 4 // of a worker's turns takes several items
 	batchSize  = 3
+	slots      = 8 // the client lets a few calls go alone before it shares batches
 )
 
 // takesSeveral tells whether the next turn is one for batches. Who is soon to meet its fate takes single items, so that short runs have it.
@@ -117,7 +118,7 @@ func (p *process) completeTwice(ctx context.Context, leases []*client.Lease) []b
 func (p *process) workInSlots(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.work.Step)
 	defer cancel()
-	opts := client.WorkOptions{Pattern: p.claimPattern(), Duration: p.work.Lease, Concurrency: batchSize, Abort: p.hard.Done()}
+	opts := client.WorkOptions{Pattern: p.claimPattern(), Duration: p.work.Lease, Concurrency: slots, Abort: p.hard.Done()}
 	_ = p.c.Board(p.env.Board).Work(ctx, opts, func(_ context.Context, lease *client.Lease) (client.Done, error) { // it ends with ctx
 		p.out.write(p.name, lease.Key(), lease.Generation())
 		return p.doneWith(lease), nil
