@@ -63,6 +63,20 @@ def test_a_batch_has_an_answer_for_each_item(board, relay):
     assert ended[0] == "failed" and "failed" not in ended[1:]
 
 
+def test_a_result_that_is_not_json_does_not_cost_the_other_results(board):
+    post(board, 4)
+    with pytest.raises(TypeError) as raised, board.claim_batch("claims/*", 4) as leases:
+        board.finish_batch(leases, [0, {"a set"}, float("nan"), 9])
+    assert results(board) == [0, 9]
+    assert "claims/1, claims/2" in raised.value.__notes__[0]
+
+
+@pytest.mark.parametrize("size", [0, 257, 2.0, "8", None])
+def test_a_wrong_size_is_refused_by_its_name(board, size):
+    with pytest.raises(ValueError, match="size must be a whole number from 1 to 256"):
+        board.work_batch("claims/*", squares, size=size, until_empty=True)
+
+
 def test_a_batch_waits_for_its_first_item_and_is_renewed_in_one_request(board, relay):
     threading.Thread(target=lambda: (relay.await_request(b"wait_ms"), post(board, 5))).start()
     with relay.board.claim_batch("claims/*", 8, wait=60, ttl=9) as leases:

@@ -12,7 +12,7 @@ from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._records import Result, millis
-from ._worker import Flag, WorkSummary
+from ._worker import Flag, WorkSummary, some
 
 
 class BatchCalls(QueueCalls):
@@ -48,14 +48,22 @@ class BatchCalls(QueueCalls):
 
         An exception in place of a result fails that item. Permanent parks it, RetryAfter delays it, and
         StopWork gives it back; the last two use no attempt. An item that the board refuses leaves the others
-        standing. Its answer is false, and has the code as its `outcome`.
+        standing. Its answer is false, and has the code as its `outcome`. A result that is not JSON raises
+        TypeError or ValueError, after the others have been sent.
         """
         outcomes = one_for_each(results, len(leases))
-        endings = [
-            Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent))
-            for lease, outcome in zip(leases, outcomes, strict=True)
-        ]
+        endings = []
+        not_json: dict[str, Exception] = {}
+        for lease, outcome in zip(leases, outcomes, strict=True):
+            try:
+                endings.append(Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent)))
+            except (TypeError, ValueError, RecursionError) as error:
+                not_json[lease.key] = error
         rows = await self._run(finish_each(self._session, endings))
+        if not_json:
+            first = not_json[min(not_json)]
+            first.add_note(f"Convert the result of {some(not_json)} to JSON. The other results were sent.")
+            raise first
         return [Result.parse({"outcome": row.get("code"), **row}) for row in rows]
 
     async def work_batch(

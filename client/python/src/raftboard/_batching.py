@@ -19,8 +19,8 @@ RENEWALS_MEET_IN = 0.01
 
 
 def check_size(name: str, size: int) -> None:
-    if not 1 <= size <= MAX_BATCH:
-        raise ValueError(f"{name} must be between 1 and {MAX_BATCH}")
+    if not (isinstance(size, int) and 1 <= size <= MAX_BATCH):
+        raise ValueError(f"{name} must be a whole number from 1 to {MAX_BATCH}, not {size!r}")
 
 
 @dataclass(frozen=True)

@@ -46,10 +46,11 @@ class BatchJob:
 def one_for_each(results: object, count: int) -> list[Any]:
     """Results belong to items by their position, so a list of another length cannot be trusted in any part."""
     if isinstance(results, str | bytes | Mapping | Set) or not isinstance(results, Iterable):
-        raise TypeError(f"a batch needs a list with one result for each item, and got a {type(results).__name__}")
+        got = "None" if results is None else f"a value of type {type(results).__name__}"
+        raise TypeError(f"a batch needs a list with one result for each item, and got {got}")
     listed = list(results)
     if len(listed) != count:
-        raise ValueError(f"a batch of {count} items needs as many results, in their order, and got {len(listed)}")
+        raise ValueError(f"a batch needs as many results as items, in their order: it got {len(listed)} for {count}")
     return listed
 
 
