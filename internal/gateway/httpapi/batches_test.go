@@ -126,6 +126,8 @@ func TestTheLargestBatchAndBadOnes(t *testing.T) {
 		} {
 			c.call(400, "POST /claims/"+bad[0], bad[1]).want(`{"field":"` + bad[2] + `"}`)
 		}
+		c.call(400, "POST /claims/finish", `{"items":[]}`).want(`{"hint":"name at least one, or skip this request"}`)
+		c.call(400, "POST /claims/batch", `{"next":"claims/*","count":0}`).want(`{"hint":"ask for at least one item"}`)
 		c.call(404, "POST /v1/boards/none/claims/batch", `{"next":"claims/*","count":2}`)
 		all := batch.endings(strings.Fields(strings.Repeat(completed+" ", 256))...)
 		c.call(200, "POST /claims/finish", `{"next":"claims/*",`+all+`}`).want(`{"refused":0,"no_more":null}`)

@@ -56,10 +56,16 @@ func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
 }
 
 func checkCount(field string, count int) error {
-	if count < 1 || count > MaxBatch {
-		return badRequest(field, fmt.Sprintf("a batch has 1 to %d items, not %d", MaxBatch, count), "send several requests for more items")
+	hint := "send several requests for more items"
+	switch {
+	case count < 1 && field == "count":
+		hint = "ask for at least one item"
+	case count < 1:
+		hint = "name at least one, or skip this request"
+	case count <= MaxBatch:
+		return nil
 	}
-	return nil
+	return badRequest(field, fmt.Sprintf("a batch has 1 to %d items, not %d", MaxBatch, count), hint)
 }
 
 // ClaimBatch claims up to count items of req.Next in one commit. If none is ready, it waits in line for one as Claim
