@@ -236,3 +236,36 @@ func TestAReusedIdempotencyKeyFailsNoItemOfABatch(t *testing.T) {
 		b.wantItem(jobKey(0), boardpb.ItemStatus_ITEM_STATUS_HELD, 1, 1)
 	})
 }
+
+// lateError holds up whoever asks for its text.
+type lateError struct{ ready chan struct{} }
+
+func (e lateError) Error() string { <-e.ready; return "late" }
+
+func TestTwoBatchesThatFinishTheSameItemBothReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b.postMany(2, 8)
+		loop := b.loop()
+		leases := b.claimBatch(t.Context(), loop, 2, 2)
+		late, first := lateError{make(chan struct{})}, make(chan []client.Attempt)
+		go func() {
+			attempts, _ := loop.FinishBatch(t.Context(), []client.ItemResult{{Lease: leases[0], Err: late}, {Lease: leases[1]}})
+			first <- attempts
+		}()
+		synctest.Wait()
+		second, err := loop.FinishBatch(t.Context(), allDone(leases[:1], nil))
+		if got := outcomesOf(second); err != nil || got != "done" {
+			t.Errorf("the second batch gave %s and %v", got, err)
+		}
+		close(late.ready)
+		select {
+		case attempts := <-first:
+			if got := outcomesOf(attempts); got != "done, done" {
+				t.Errorf("the first batch gave %s", got)
+			}
+		case <-time.After(time.Hour):
+			t.Fatal("the first batch never returned")
+		}
+	})
+}

@@ -81,11 +81,13 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 	taken := boarding.Done
 	for i, lease := range leases {
 		tickets[i] = ticket{taken: taken, answered: make(chan struct{})}
-		lease.ticket.Store(&tickets[i])
+		if !lease.ticket.CompareAndSwap(nil, &tickets[i]) { // another batch ends it too, and waits for its own ticket
+			taken()
+		}
 		running.Go(func() {
 			attempts[i] = end(i)
-			if s := lease.ticket.Swap(nil); s != nil {
-				s.taken()
+			if lease.ticket.CompareAndSwap(&tickets[i], nil) {
+				taken()
 			}
 		})
 	}
