@@ -117,13 +117,14 @@ func (b *Board) lease(id leaseID) *Lease {
 }
 
 // add registers a lease. If the same grant was thought lost and claimed again, its next
-// ending is news.
-func (b *Board) add(l *Lease) {
+// ending is news. It returns the Lease that another handle of the loop had for this grant, if any.
+func (b *Board) add(l *Lease) (displaced *Lease) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.leases[l.id] = l
+	displaced, b.leases[l.id] = b.leases[l.id], l
 	delete(b.shown, l.id)
 	b.checkSoon()
+	return displaced
 }
 
 func (b *Board) remove(l *Lease) {

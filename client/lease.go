@@ -270,12 +270,15 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	lease.duration.Store(int64(duration))
 	lease.mu.Lock() // nobody may end it before it is complete
 	lease.schedule()
-	l.b.add(lease)
+	displaced := l.b.add(lease)
 	l.mu.Lock()
 	l.leases[lease] = true
 	l.follow(lease)
 	l.mu.Unlock()
 	lease.mu.Unlock()
+	if displaced != nil { // the board's timer no longer finds it
+		displaced.startClock()
+	}
 	if !l.manual {
 		l.c.keeper.grew(l, sentAt.Add(duration/3))
 		l.b.pollEndings()

@@ -39,10 +39,15 @@ func (b *Board) checkNewLeases() {
 	leases := slices.Collect(maps.Values(b.leases))
 	b.mu.Unlock()
 	for _, l := range leases {
-		l.mu.Lock()
-		if l.stage == leaseLive && l.timer == nil {
-			l.setTimer(0)
-		}
-		l.mu.Unlock()
+		l.startClock()
+	}
+}
+
+// startClock gives a live lease a timer of its own, unless it has one.
+func (l *Lease) startClock() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stage == leaseLive && l.timer == nil {
+		l.setTimer(0)
 	}
 }
