@@ -30,7 +30,7 @@ func TestHooksSeeEachStepOfABatchAsACommandOfItsOwn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var asked, told heard
 		var slow atomic.Bool
-		c := clustertest.Start(t, hooked(transport.Hooks{
+		c := clustertest.Start(t, hooked(transport.Hooks{StepsAtOnce: 4,
 			BeforeWrite: func(_ context.Context, e *transport.Exchange) (string, error) {
 				if asked.add(e); slow.Load() {
 					time.Sleep(900 * time.Millisecond)
@@ -89,6 +89,43 @@ func TestHooksSeeEachStepOfABatchAsACommandOfItsOwn(t *testing.T) {
 		}
 		if n := len(asked.take()); n != items {
 			t.Errorf("the hook was asked about %d of %d completions", n, items)
+		}
+	})
+}
+
+// Calls that a hook saw side by side before they shared a batch must not queue up for it now.
+func TestASlowHookSeesAllStepsOfABatchAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		const items, hookTakes = 100, 300 * time.Millisecond
+		var slow atomic.Bool
+		var asked, told atomic.Int32
+		see := func(seen *atomic.Int32) {
+			if slow.Load() {
+				time.Sleep(hookTakes)
+				seen.Add(1)
+			}
+		}
+		c := clustertest.Start(t, hooked(transport.Hooks{
+			BeforeWrite: func(context.Context, *transport.Exchange) (string, error) { see(&asked); return "", nil },
+			AfterRead:   func(context.Context, *transport.Exchange) error { see(&told); return nil }}))
+		c.Eventually("level 3", func() bool { return c.Members[c.Leader()].Server.Node().View().Cluster().Level >= 3 })
+		w := as(t, c, "w1", c.Leader())
+		for i := range items {
+			w.ok(set(fmt.Sprint("claims/i", i), `"input"`))
+		}
+		loop, began := w.openLoop(), time.Now()
+		slow.Store(true)
+		grants := w.ok(workBatch(loop, items, func(int) *boardpb.WorkStep {
+			return &boardpb.WorkStep{Op: &boardpb.WorkStep_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: "claims/*"}}}
+		})).Results
+		if told.Load() != items {
+			t.Errorf("the hook was told of %d of %d items", told.Load(), items)
+		}
+		w.ok(workBatch(loop, items, func(i int) *boardpb.WorkStep {
+			return &boardpb.WorkStep{Op: &boardpb.WorkStep_Complete{Complete: &boardpb.Complete{Key: grants[i].Key, Generation: 1}}}
+		}))
+		if took := time.Since(began); asked.Load() != items || took > 3*hookTakes {
+			t.Errorf("the hook was asked about %d of %d items, and both batches took %v", asked.Load(), items, took)
 		}
 	})
 }

@@ -23,6 +23,9 @@ type Hooks struct {
 	// AfterRead is told of everything that shows a caller what the board holds, but for an operator's
 	// export, and decides nothing.
 	AfterRead func(context.Context, *Exchange) error
+	// StepsAtOnce is how many steps of one work batch a hook gets at the same time; 0 is all of them. Set it
+	// for a hook that serves only so many calls at once, so that no step spends its second in a queue.
+	StepsAtOnce int
 }
 
 // Exchange is what one caller says to a board, or is shown of it.
@@ -47,6 +50,7 @@ type Text struct {
 
 // forService adapts the hooks to the service, which cannot import the public types.
 func (h Hooks) forService() (out service.Hooks) {
+	out.StepsAtOnce = h.StepsAtOnce
 	if h.BeforeWrite != nil {
 		out.BeforeWrite = func(ctx context.Context, e *service.Exchange) (string, error) {
 			return h.BeforeWrite(ctx, exchangeOf(e))

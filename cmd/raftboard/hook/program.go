@@ -74,6 +74,9 @@ func (p *Program) Close() {
 	}
 }
 
+// StepsAtOnce is the transport.Hooks.StepsAtOnce that suits a Program.
+const StepsAtOnce = processes
+
 // BeforeWrite is a transport.Hooks.BeforeWrite.
 func (p *Program) BeforeWrite(ctx context.Context, e *transport.Exchange) (rejection string, err error) {
 	a, err := p.ask(ctx, "before_write", e)

@@ -33,6 +33,7 @@ const (
 type Hooks struct {
 	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
 	AfterRead   func(context.Context, *Exchange) error
+	StepsAtOnce int
 }
 
 // Exchange mirrors transport.Exchange.

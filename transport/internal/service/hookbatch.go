@@ -14,10 +14,9 @@ import (
 
 // Hooks get each step of a work batch as the command that it would be alone. A rule about completions therefore
 // holds for batches too, also if its author has never heard of them.
-const (
-	batchHookTime = 2 * time.Second // after which a hook is asked about no further step
-	batchHookers  = 4               // steps that it is asked about at once; so many processes of a hook program run
-)
+
+// batchHookTime is the time after which a hook is asked about no further step.
+const batchHookTime = 2 * time.Second
 
 // askHookAboutSteps rejects a batch if the hook rejects one of its steps, or cannot see them all in time.
 func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *boardpb.Hooked {
@@ -28,7 +27,7 @@ func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *bo
 		}
 	}
 	verdicts := make([]string, len(said))
-	left := eachInTime(len(said), func(i int) bool {
+	left := s.eachInTime(len(said), func(i int) bool {
 		verdicts[i] = s.askHook(ctx, said[i], nil).Rejected
 		return verdicts[i] == ""
 	})
@@ -61,19 +60,23 @@ func (s *Service) readSteps(ctx context.Context, c *boardpb.Command, r *boardpb.
 	if len(told) == 0 {
 		return
 	}
-	if left := eachInTime(len(told), func(i int) bool { s.tellHook(ctx, told[i]); return true }); left > 0 {
+	if left := s.eachInTime(len(told), func(i int) bool { s.tellHook(ctx, told[i]); return true }); left > 0 {
 		s.logger.Error("a hook took too long to see all that a work batch read", "board", c.Board, "by", c.Actor.Principal, "steps", left)
 	}
 }
 
 // eachInTime calls ask for the numbers below n, until it returns false or batchHookTime is over. It returns how many it left out.
-func eachInTime(n int, ask func(i int) bool) (left int) {
+func (s *Service) eachInTime(n int, ask func(i int) bool) (left int) {
 	var next atomic.Int64
 	var stopped atomic.Bool
 	var panicked atomic.Pointer[any]
 	var askers sync.WaitGroup
 	until := time.Now().Add(batchHookTime)
-	for range min(n, batchHookers) {
+	atOnce := n
+	if s.Hooks.StepsAtOnce > 0 {
+		atOnce = min(n, s.Hooks.StepsAtOnce)
+	}
+	for range atOnce {
 		askers.Go(func() {
 			defer func() {
 				if p := recover(); p != nil {

@@ -225,6 +225,7 @@ func (f *serveFlags) openHooks() (end func(), err error) {
 	if f.hooks == "" {
 		return end, nil
 	}
+	f.cfg.Hooks.StepsAtOnce = hook.StepsAtOnce
 	for name, use := range map[string]func(*hook.Program){
 		"before-write": func(p *hook.Program) { f.cfg.Hooks.BeforeWrite = p.BeforeWrite },
 		"after-read":   func(p *hook.Program) { f.cfg.Hooks.AfterRead = p.AfterRead },
