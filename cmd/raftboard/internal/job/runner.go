@@ -116,7 +116,10 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 			_ = stdin.Close()
 		}()
 	}
-	if !platform.ReadBriefly(shortCommand, outPipe.OutputPipe, errPipe.OutputPipe) {
+	if platform.ReadBriefly(shortCommand, outPipe.OutputPipe, errPipe.OutputPipe) {
+		outPipe.copyEarly() // now, because the command may have closed its outputs and run on
+		errPipe.copyEarly()
+	} else {
 		outPipe.copyRest()
 		errPipe.copyRest()
 	}
@@ -148,12 +151,14 @@ func pipeTo(to io.Writer) (*pipe, error) {
 	return &pipe{OutputPipe: p, to: to}, err
 }
 
+func (p *pipe) copyEarly() { _, _ = p.to.Write(p.Early) } // these writers cannot fail
+
 // copyRest copies an output that has not come to its end yet.
 func (p *pipe) copyRest() {
 	p.copied = make(chan error, 1)
 	rest := p.Rest()
 	go func() {
-		_, _ = p.to.Write(p.Early) // these writers cannot fail
+		p.copyEarly()
 		_, err := io.Copy(p.to, rest)
 		p.copied <- err
 	}()
@@ -165,7 +170,6 @@ const largestPipe = 1 << 20
 // finish waits for the end of the output, and tells whether a process kept it open past the deadline.
 func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen bool) {
 	if p.copied == nil {
-		_, _ = p.to.Write(p.Early)
 		return false
 	}
 	if p.Rest().SetReadDeadline(deadline) != nil { // a pipe of Windows has no deadline, so its writers must end
