@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -107,7 +109,9 @@ func (l *streamLayer) welcome(raw *trackedConn) {
 	}
 	if err != nil {
 		raw.Close()
-		l.reject(raw, err)
+		if !hungUp(err) {
+			l.reject(raw, err)
+		}
 		return
 	}
 	l.book.learn(hello.Node)
@@ -119,6 +123,11 @@ func (l *streamLayer) welcome(raw *trackedConn) {
 	case <-l.life.Done():
 		conn.Close()
 	}
+}
+
+// hungUp tells whether a caller left by itself, as a follower does that looks whether its leader's process has ended.
+func hungUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
 }
 
 func (l *streamLayer) reject(conn net.Conn, err error) {

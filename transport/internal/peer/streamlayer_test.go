@@ -141,6 +141,24 @@ func TestAStrangersFirstBytesAreNotTakenForAHello(t *testing.T) {
 	}
 }
 
+func TestACallerThatHangsUpIsNoWarning(t *testing.T) {
+	for sent, warns := range map[string]bool{"": false, "GET / HTTP/1.1\r\n": true} {
+		var log strings.Builder
+		b := layer(t, "b", "c")
+		b.logger = hclog.New(&hclog.LoggerOptions{Output: &log})
+		near, far := net.Pipe()
+		go func() {
+			_, _ = io.WriteString(near, sent)
+			_ = near.Close()
+		}()
+		b.greeting <- struct{}{}
+		b.welcome(b.track(far))
+		if strings.Contains(log.String(), "rejected a connection") != warns {
+			t.Errorf("after %q the log says %q", sent, log.String())
+		}
+	}
+}
+
 func TestCloseEndsConnectionsThatRaftStillHolds(t *testing.T) {
 	a, b := layer(t, "a", "c"), layer(t, "b", "c")
 	a.book.learn(&boardpb.Node{Id: "b", RaftAddr: b.listener.Addr().String()})
