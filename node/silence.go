@@ -97,7 +97,7 @@ func (n *Node) succeedSilent() time.Duration {
 	if n.staysQuiet(n.ctx, timing.askAfter()) {
 		stands, _ := n.succeeds(leader, "the leader is silent", timing.Heartbeat)
 		if stands && hearing.quiet() >= timing.askAfter() { // it may have spoken while the others answered
-			n.stand(leader, "a majority no longer hears the leader")
+			n.stand("a majority no longer hears the leader", "leader", leader)
 		}
 	}
 	return timing.listenFor()

@@ -74,6 +74,7 @@ func (n *Node) Disconnected(id string) {
 func (n *Node) succeedLoop() {
 	const closed = "the leader closed its connections"
 	within := n.cfg.Timing.Heartbeat / succeedWithin
+	n.standIfAlone()
 	look := time.NewTimer(0)
 	defer look.Stop()
 	for {
@@ -91,14 +92,24 @@ func (n *Node) succeedLoop() {
 				stands, unsure = n.succeeds(leader, closed, within)
 			}
 			if stands {
-				n.stand(leader, "the leader's process has ended")
+				n.stand("the leader's process has ended", "leader", leader)
 			}
 		}
 	}
 }
 
-func (n *Node) stand(leader, why string) {
-	n.log.Info(why+": standing for election", "leader", leader)
+// standIfAlone spares the only voter of a new cluster the wait for a leader. At a later start it must wait: its data may be
+// a copy from before others joined, and their leader needs that time to reach it. Otherwise both would take writes.
+func (n *Node) standIfAlone() {
+	const bootstrapTerm = 1
+	servers := n.servers()
+	if n.restores.storedTerm == bootstrapTerm && len(servers) == 1 && string(servers[0].ID) == n.cfg.ID {
+		n.stand("this node is the only voter of a new cluster")
+	}
+}
+
+func (n *Node) stand(why string, details ...any) {
+	n.log.Info(why+": standing for election", details...)
 	if err := n.transport.stand(); err != nil {
 		n.log.Warn("this node could not stand for election at once", "error", err)
 	}
