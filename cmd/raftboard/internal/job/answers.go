@@ -77,6 +77,11 @@ func (a *answers) endLine() {
 		return
 	}
 	fields, flaw := fieldsOf(line)
+	if at := bytes.IndexByte(line, '{'); at > 0 && !overlong { // a log line without its newline must not hide whose answer it spoils
+		if behind, wrong := fieldsOf(line[at:]); wrong == "" {
+			fields, flaw = behind, "has text before its JSON object; log to stderr"
+		}
+	}
 	var key string
 	named := json.Unmarshal(fields["key"], &key) == nil
 	item := a.items[key]
@@ -149,7 +154,7 @@ func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return "ends in the middle of its JSON object"
 		}
-		return fmt.Sprintf("is not valid JSON (%v)", err)
+		return fmt.Sprintf("is not valid JSON (%v); print it with a JSON encoder such as json.dumps, and without NaN", err)
 	}
 	for fields = map[string]json.RawMessage{}; decoder.More(); {
 		token, err := decoder.Token()

@@ -69,6 +69,8 @@ func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
 		{`{"key":"a","result":"` + huge + `"}`, "fail: " + ErrTooLarge.Error(), ""},
 		{`{"key":"a","result":"` + strings.Repeat(huge, 5) + `"}`, "fail: " + ErrTooLarge.Error(), ""},
 		{strings.Repeat(huge, 5), missing + ", and line 1 of the output is longer than", "xxx…"},
+		{"started\nloading" + `{"key":"a","result":1}`, "fail: line 2 of the output has text before its JSON object; log to stderr", "loading"},
+		{`{'key': 'a', 'result': 1}`, missing + `, and line 1 of the output is not valid JSON (invalid character`, "json.dumps"},
 		{"loading\n" + `{"key":"a","result":1}`, "1", "loading"},
 		{"{\n  \"key\": \"a\",\n  \"result\": 1\n}", missing + ", and line 1 of the output is not one JSON object; print one a line, as jq -c", "line 4"},
 		{`{"key":"c","result":1}`, missing + ", and line 1 of the output has a key that is not in this batch", `"c"`},
