@@ -273,6 +273,9 @@ func (x *Txn) Lease(key string) *boardpb.Lease {
 func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.s.meter.spend(leaseWork)
 	old := x.Lease(l.Key)
+	if isDone(old) && !isDone(l) {
+		x.s.attempts.leave() // its attempt may be from AddPrevious, and answers and later states will keep it now
+	}
 	x.notePosting(old, l)
 	x.linkNeeds(old, l)
 	flipped := x.linkAfter(old, l)
