@@ -103,8 +103,55 @@ func TestTheSortedListAgreesWithAModel(t *testing.T) {
 		if !slices.Equal(got, model[i:min(len(model), i+2*listBlock)]) || list.Len() != len(model) || found != (len(model) > 0) || found && first != model[0] {
 			t.Fatalf("step %d: from %d the list has %v", step, v, got)
 		}
-		if len(list.blocks) > 1+8*len(model)/listBlock {
-			t.Fatalf("step %d: %d values are spread over %d blocks", step, len(model), len(list.blocks))
+		if len(list.runs) > 0 && len(list.runs[0].blocks) > 1+8*len(model)/listBlock {
+			t.Fatalf("step %d: %d values are spread over %d blocks", step, len(model), len(list.runs[0].blocks))
 		}
 	}
+}
+
+// A change in the middle moves the blocks of one run, so a long run would make a purge quadratic.
+func TestALongSortedListHasShortRuns(t *testing.T) {
+	const n = 4 * runBlocks * listBlock
+	dice := rand.New(rand.NewPCG(7, 8))
+	var list sortedList[plainNumber]
+	var model btree.Set[plainNumber]
+	compare := func() {
+		t.Helper()
+		var all []plainNumber
+		list.Scan(func(v plainNumber) bool { all = append(all, v); return true })
+		if first, _ := list.Min(); !slices.Equal(all, model.Keys()) || list.Len() != len(all) || len(all) > 0 && first != all[0] {
+			t.Fatalf("the list has %d values that differ from the %d of the model", len(all), model.Len())
+		}
+		for _, run := range list.runs {
+			if len(run.blocks) > runBlocks {
+				t.Fatalf("a run has %d blocks", len(run.blocks))
+			}
+			if run.size == 0 {
+				continue
+			}
+			for from := run.first() - 3; from < run.first()+3; from++ {
+				var got []plainNumber
+				list.Ascend(from, func(v plainNumber) bool { got = append(got, v); return len(got) < 5 })
+				if i, _ := slices.BinarySearch(all, from); !slices.Equal(got, all[i:min(len(all), i+5)]) {
+					t.Fatalf("from %d the list has %v", from, got)
+				}
+			}
+		}
+	}
+	for i := range n {
+		for _, v := range []plainNumber{plainNumber(i - i%2), plainNumber(dice.IntN(i + 1))} {
+			list.Set(v)
+			model.Insert(v)
+		}
+	}
+	compare()
+	for i, v := range dice.Perm(n) {
+		if v := plainNumber(v); list.Delete(v) != model.Contains(v) {
+			t.Fatalf("Delete(%d) does not say %t", v, model.Contains(v))
+		}
+		if model.Delete(plainNumber(v)); i%(n/8) == 0 || model.Len() == 3 {
+			compare()
+		}
+	}
+	compare()
 }

@@ -1,17 +1,20 @@
 package state
 
-import "slices"
+import (
+	"slices"
+	"sort"
+)
 
 // sortedList is an ordered set for what mostly comes at the end and goes at the front: deadlines, ready
-// items and history. Both cost no search, and the blocks that rising values leave behind are full. Any
-// other change searches twice and moves a part of one block. No View may hold it.
+// items and history. Both cost no search, and the blocks that rising values leave behind are full. A long
+// list has several runs, so that a change in its middle moves the blocks of only one. No View may hold it.
 type sortedList[T interface{ before(T) bool }] struct {
-	blocks [][]T // only a sole block may be empty
-	size   int
+	runs []sortedRun[T] // only a sole run may be empty
+	size int
 }
 
-// listBlock is the most that a block holds. With the allocator's header it fills a size class.
-const listBlock = 63
+// runBlocks is the most blocks that a run has.
+const runBlocks = 512
 
 func (l *sortedList[T]) Len() int { return l.size }
 
@@ -20,62 +23,34 @@ func (l *sortedList[T]) Min() (v T, found bool) {
 	if l.size == 0 {
 		return v, false
 	}
-	return l.blocks[0][0], true
+	return l.runs[0].first(), true
 }
 
-// find is the place of the first value that is not before v. If there is none, i is the end of the last block.
-func (l *sortedList[T]) find(v T) (block, i int) {
-	if !l.blocks[0][0].before(v) {
-		return 0, 0
+// runFor is the place of the run that would hold a value.
+func (l *sortedList[T]) runFor(v T) int {
+	switch last := len(l.runs) - 1; {
+	case last == 0 || !v.before(l.runs[last].first()):
+		return last
+	case v.before(l.runs[1].first()):
+		return 0
+	default:
+		return sort.Search(last, func(i int) bool { return v.before(l.runs[i+1].first()) })
 	}
-	for end := len(l.blocks) - 1; block < end; {
-		if middle := (block + end) / 2; l.blocks[middle][len(l.blocks[middle])-1].before(v) {
-			block = middle + 1
-		} else {
-			end = middle
-		}
-	}
-	values := l.blocks[block]
-	for end := len(values); i < end; {
-		if middle := (i + end) / 2; values[middle].before(v) {
-			i = middle + 1
-		} else {
-			end = middle
-		}
-	}
-	return block, i
 }
 
 // Set adds a value, unless the list has it.
 func (l *sortedList[T]) Set(v T) {
-	if l.blocks == nil {
-		l.blocks = [][]T{nil}
+	if l.runs == nil {
+		l.runs = make([]sortedRun[T], 1)
 	}
-	block := len(l.blocks) - 1
-	i := len(l.blocks[block])
-	if l.size > 0 && !l.blocks[block][i-1].before(v) {
-		if block, i = l.find(v); !v.before(l.blocks[block][i]) {
-			return
-		}
+	i := l.runFor(v)
+	run := &l.runs[i]
+	was := run.size
+	run.Set(v)
+	if l.size += run.size - was; len(run.blocks) > runBlocks {
+		upper := run.split()
+		l.runs = slices.Insert(l.runs, i+1, upper)
 	}
-	l.size++
-	values := l.blocks[block]
-	switch {
-	case i == listBlock:
-		l.blocks = append(l.blocks, append(make([]T, 0, listBlock), v))
-		return
-	case len(values) == listBlock:
-		lower, upper := halves(values)
-		l.blocks = slices.Insert(l.blocks, block, lower)
-		if l.blocks[block+1] = upper; i > len(lower) {
-			block, i = block+1, i-len(lower)
-		}
-		values = l.blocks[block]
-	}
-	if len(values) == cap(values) {
-		values = append(make([]T, 0, min(listBlock, 2*len(values)+2)), values...)
-	}
-	l.blocks[block] = slices.Insert(values, i, v)
 }
 
 // Delete takes a value out, and tells whether the list had it.
@@ -83,61 +58,29 @@ func (l *sortedList[T]) Delete(v T) (found bool) {
 	if l.size == 0 {
 		return false
 	}
-	block, i := l.find(v)
-	values := l.blocks[block]
-	if i == len(values) || v.before(values[i]) {
+	i := l.runFor(v)
+	if !l.runs[i].Delete(v) {
 		return false
 	}
-	l.size--
-	if i < len(values)/2 && block < len(l.blocks)-1 { // the last block keeps its room
-		copy(values[1:], values[:i])
-		clear(values[:1])
-		values = values[1:]
-	} else {
-		values = slices.Delete(values, i, i+1)
+	if l.size--; l.runs[i].size == 0 && len(l.runs) > 1 {
+		l.runs = slices.Delete(l.runs, i, i+1)
 	}
-	l.blocks[block] = values
-	l.tidy(block)
 	return true
 }
 
-// tidy drops a block that has become empty, or joins it to a neighbour if both are nearly so.
-func (l *sortedList[T]) tidy(block int) {
-	switch n := len(l.blocks[block]); {
-	case len(l.blocks) == 1, n > listBlock/2:
-		return
-	case n == 0:
-	case block > 0 && len(l.blocks[block-1])+n <= listBlock/2:
-		l.blocks[block-1] = slices.Concat(l.blocks[block-1], l.blocks[block])
-	case block+1 < len(l.blocks) && len(l.blocks[block+1])+n <= listBlock/2:
-		l.blocks[block+1] = slices.Concat(l.blocks[block], l.blocks[block+1])
-	default:
-		return
-	}
-	if block == 0 {
-		l.blocks[0], l.blocks = nil, l.blocks[1:]
-	} else {
-		l.blocks = slices.Delete(l.blocks, block, block+1)
-	}
-}
-
 // Scan calls each for all values in order, until it answers false. Ascend does that from one value on.
-func (l *sortedList[T]) Scan(each func(T) bool) { l.walk(0, 0, each) }
+func (l *sortedList[T]) Scan(each func(T) bool) { l.walk(0, 0, 0, each) }
 
 func (l *sortedList[T]) Ascend(from T, each func(T) bool) {
 	if l.size > 0 {
-		block, i := l.find(from)
-		l.walk(block, i, each)
+		run := l.runFor(from)
+		block, i := l.runs[run].find(from)
+		l.walk(run, block, i, each)
 	}
 }
 
-func (l *sortedList[T]) walk(block, i int, each func(T) bool) {
-	for _, values := range l.blocks[block:] {
-		for _, v := range values[i:] {
-			if !each(v) {
-				return
-			}
-		}
-		i = 0
+func (l *sortedList[T]) walk(run, block, i int, each func(T) bool) {
+	for ; run < len(l.runs) && l.runs[run].walk(block, i, each); run++ {
+		block, i = 0, 0
 	}
 }

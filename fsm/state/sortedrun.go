@@ -1,0 +1,136 @@
+package state
+
+import "slices"
+
+// sortedRun is one part of a sortedList. A change in its middle searches twice and moves a part of one block,
+// and now and then the list of blocks.
+type sortedRun[T interface{ before(T) bool }] struct {
+	blocks [][]T // only a sole block may be empty
+	size   int
+}
+
+// listBlock is the most that a block holds. With the allocator's header it fills a size class.
+const listBlock = 63
+
+func (l *sortedRun[T]) first() T { return l.blocks[0][0] }
+
+// find is the place of the first value that is not before v. If there is none, i is the end of the last block.
+func (l *sortedRun[T]) find(v T) (block, i int) {
+	if !l.blocks[0][0].before(v) {
+		return 0, 0
+	}
+	for end := len(l.blocks) - 1; block < end; {
+		if middle := (block + end) / 2; l.blocks[middle][len(l.blocks[middle])-1].before(v) {
+			block = middle + 1
+		} else {
+			end = middle
+		}
+	}
+	values := l.blocks[block]
+	for end := len(values); i < end; {
+		if middle := (i + end) / 2; values[middle].before(v) {
+			i = middle + 1
+		} else {
+			end = middle
+		}
+	}
+	return block, i
+}
+
+// Set adds a value, unless the list has it.
+func (l *sortedRun[T]) Set(v T) {
+	if l.blocks == nil {
+		l.blocks = [][]T{nil}
+	}
+	block := len(l.blocks) - 1
+	i := len(l.blocks[block])
+	if l.size > 0 && !l.blocks[block][i-1].before(v) {
+		if block, i = l.find(v); !v.before(l.blocks[block][i]) {
+			return
+		}
+	}
+	l.size++
+	values := l.blocks[block]
+	switch {
+	case i == listBlock:
+		l.blocks = append(l.blocks, append(make([]T, 0, listBlock), v))
+		return
+	case len(values) == listBlock:
+		lower, upper := halves(values)
+		l.blocks = slices.Insert(l.blocks, block, lower)
+		if l.blocks[block+1] = upper; i > len(lower) {
+			block, i = block+1, i-len(lower)
+		}
+		values = l.blocks[block]
+	}
+	if len(values) == cap(values) {
+		values = append(make([]T, 0, min(listBlock, 2*len(values)+2)), values...)
+	}
+	l.blocks[block] = slices.Insert(values, i, v)
+}
+
+// Delete takes a value out, and tells whether the list had it.
+func (l *sortedRun[T]) Delete(v T) (found bool) {
+	if l.size == 0 {
+		return false
+	}
+	block, i := l.find(v)
+	values := l.blocks[block]
+	if i == len(values) || v.before(values[i]) {
+		return false
+	}
+	l.size--
+	if i < len(values)/2 && block < len(l.blocks)-1 { // the last block keeps its room
+		copy(values[1:], values[:i])
+		clear(values[:1])
+		values = values[1:]
+	} else {
+		values = slices.Delete(values, i, i+1)
+	}
+	l.blocks[block] = values
+	l.tidy(block)
+	return true
+}
+
+// tidy drops a block that has become empty, or joins it to a neighbour if both are nearly so.
+func (l *sortedRun[T]) tidy(block int) {
+	switch n := len(l.blocks[block]); {
+	case len(l.blocks) == 1, n > listBlock/2:
+		return
+	case n == 0:
+	case block > 0 && len(l.blocks[block-1])+n <= listBlock/2:
+		l.blocks[block-1] = slices.Concat(l.blocks[block-1], l.blocks[block])
+	case block+1 < len(l.blocks) && len(l.blocks[block+1])+n <= listBlock/2:
+		l.blocks[block+1] = slices.Concat(l.blocks[block], l.blocks[block+1])
+	default:
+		return
+	}
+	if block == 0 {
+		l.blocks[0], l.blocks = nil, l.blocks[1:]
+	} else {
+		l.blocks = slices.Delete(l.blocks, block, block+1)
+	}
+}
+
+// walk calls each for the values from one place on, and tells whether it wants more.
+func (l *sortedRun[T]) walk(block, i int, each func(T) bool) bool {
+	for _, values := range l.blocks[block:] {
+		for _, v := range values[i:] {
+			if !each(v) {
+				return false
+			}
+		}
+		i = 0
+	}
+	return true
+}
+
+// split moves the upper half of the blocks to a new run.
+func (l *sortedRun[T]) split() (upper sortedRun[T]) {
+	l.blocks, upper.blocks = halves(l.blocks)
+	for _, values := range upper.blocks {
+		upper.size += len(values)
+	}
+	l.size -= upper.size
+	return upper
+}
