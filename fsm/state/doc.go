@@ -7,6 +7,9 @@
 // stages, and its Commit writes, keeps the digest, and moves the derived orders
 // (deadlines, queues, holdings) along with the records they come from.
 //
+// Entries and leases share one map, the key directory. The three states of most done items are one
+// folded record. The messages that a Txn hands out come from pools, and hold until the next Txn begins.
+//
 // A View is the state after one entry, for readers: it never changes, takes no lock, and
 // keeps alive what it shows. What is derived is never stored: a snapshot holds records
 // only, and a Loader derives the rest again, and proves the digest.
@@ -15,6 +18,9 @@
 //
 //	record.go, txn.go, commit.go, clone.go          versioned records, staging, applying
 //	packed.go, reader.go, entries.go, page.go       hot records as bytes, in memory and in snapshots
+//	keydirectory.go, storedlease.go, folded.go      the records of a key, the states of its lease
+//	keytree.go, sortedlist.go, sortedrun.go         the index of a table, and the other large orders
+//	pool.go, inplace.go, texts.go, leasepeek.go     memory that is used again
 //	tables.go, table.go                             the one list of tables, and what describes a table
 //	state.go, board.go, schema.go, limits.go        the whole, one board, its namespaces, its bounds
 //	window.go, body.go                              what loops were answered, and how a repeat is known
@@ -34,4 +40,5 @@
 //	execution.go, executionscope.go, fork.go        executions, a copy of a board
 //	digest.go, canonical.go                         our own encoding
 //	load.go, export.go, restore.go, sound.go        snapshots, a board alone, bringing it back
+//	recount.go, bulk.go, byrev.go                   deriving the counts and orders of a whole board
 package state
