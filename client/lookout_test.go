@@ -113,7 +113,7 @@ func TestTheClientStaysWithALeaderThatIsOnlySlow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { c.Close() })
+		t.Cleanup(func() { _ = c.Close() })
 		loop, disk := openLoop(t, c, client.LoopOptions{}), cluster.Members[cluster.Leader()].Disk
 		disk.Break(nodetest.Fault{Slow: 700 * time.Millisecond})
 		res, err := loop.Post(background(t), "claims/a", []byte("{}"))

@@ -178,7 +178,7 @@ type holding struct {
 
 func holdingOf(l *boardpb.Lease) holding { return holding{l.Loop, uint64(l.ExpiresTMs), l.Key} }
 
-func (h holding) before(o holding) bool {
+func (h holding) before(o holding) bool { //nolint:unused // sortedList calls it
 	if order := strings.Compare(h.loop, o.loop); order != 0 {
 		return order < 0
 	}

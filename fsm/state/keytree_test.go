@@ -72,7 +72,7 @@ func TestTheKeyTreeAndItsCopiesAgreeWithAModel(t *testing.T) {
 
 type plainNumber int
 
-func (a plainNumber) before(b plainNumber) bool { return a < b }
+func (a plainNumber) before(b plainNumber) bool { return a < b } //nolint:unused // sortedList calls it
 
 func TestTheSortedListAgreesWithAModel(t *testing.T) {
 	dice := rand.New(rand.NewPCG(5, 6))

@@ -34,7 +34,7 @@ type inLine struct {
 	key string
 }
 
-func (a inLine) before(b inLine) bool { return a.pos < b.pos }
+func (a inLine) before(b inLine) bool { return a.pos < b.pos } //nolint:unused // sortedList calls it
 
 // queued is an item in a queue. The position 0 means that there is none.
 type queued struct {

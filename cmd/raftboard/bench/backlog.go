@@ -48,7 +48,7 @@ func (l Load) Drain(ctx context.Context, b Backlog) (*Sample, error) {
 		defer mu.Unlock()
 		took := time.Since(began)
 		stalled.Reset(stallTime)
-		s.latency.RecordValue(min(took.Microseconds(), slowest))
+		_ = s.latency.RecordValue(min(took.Microseconds(), slowest)) // it refuses only what is above slowest
 		if s.Ops++; s.Ops == int64(b.Items) {
 			s.Seconds = took.Seconds()
 			s.charge(before, l.usage())
