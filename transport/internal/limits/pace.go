@@ -18,29 +18,44 @@ type Paces struct {
 	perSecond int // 0: no limit
 
 	mu     sync.Mutex
-	of     map[string]*rate.Limiter
-	others *rate.Limiter // of those for whom there is no room
+	of     map[string]*pace
+	others *pace // of those for whom there is no room
+}
+
+// A pace has a reserve for renewals. Busy workers take each call as soon as there is room for it,
+// and would otherwise starve the renewals of their own leases.
+type pace struct{ calls, renewals *rate.Limiter }
+
+func newPace(perSecond int) *pace {
+	return &pace{calls: rate.NewLimiter(rate.Limit(perSecond), perSecond), renewals: rate.NewLimiter(rate.Limit(perSecond), perSecond)}
 }
 
 // maxPaces bounds the principals that are counted one by one.
 const maxPaces = 10_000
 
 func NewPaces(perSecond int) *Paces {
-	return &Paces{perSecond: perSecond, of: map[string]*rate.Limiter{}}
+	return &Paces{perSecond: perSecond, of: map[string]*pace{}}
 }
 
 // Take lets one call of a principal pass, or answers when there is room for the next.
 func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result { return p.TakeFor(actor, nil) }
 
 // TakeFor is Take for a call that may bring a command. A work batch passes like one call, and its other steps
-// delay the calls that follow: by a second at most, or they would starve the keepalives of its leases.
+// delay the calls that follow by a second at most. Keepalives and heartbeats that find no room use a reserve of the same size.
 func (p *Paces) TakeFor(actor *boardpb.Actor, c *boardpb.Command) *boardpb.Result {
 	if p.perSecond == 0 {
 		return nil
 	}
 	who := state.Principal(actor)
 	now := time.Now()
-	limiter := p.limiter(who, now)
+	own := p.paceOf(who, now)
+	limiter, what := own.calls, "calls"
+	if c.GetLoopKeepalive() != nil || c.GetHeartbeat() != nil {
+		if own.calls.AllowN(now, 1) {
+			return nil
+		}
+		limiter, what = own.renewals, "renewals"
+	}
 	r := limiter.ReserveN(now, 1)
 	wait := r.DelayFrom(now)
 	if wait == 0 {
@@ -51,13 +66,13 @@ func (p *Paces) TakeFor(actor *boardpb.Actor, c *boardpb.Command) *boardpb.Resul
 	}
 	r.CancelAt(now)
 	refused := refusal.New(boardpb.Code_CODE_LIMIT_REQUESTS,
-		fmt.Sprintf("%s makes more than %d calls a second at this node; that is its limit", who, p.perSecond), "wait and repeat")
+		fmt.Sprintf("%s makes more than %d %s a second at this node; that is its limit", who, p.perSecond, what), "wait and repeat")
 	refused.Limit, refused.Proposed = uint64(p.perSecond), boardpb.Proposed_PROPOSED_NO
 	refused.RetryAfterMs = max(1, wait.Milliseconds())
 	return refused
 }
 
-func (p *Paces) limiter(who string, now time.Time) *rate.Limiter {
+func (p *Paces) paceOf(who string, now time.Time) *pace {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if l := p.of[who]; l != nil {
@@ -65,18 +80,18 @@ func (p *Paces) limiter(who string, now time.Time) *rate.Limiter {
 	}
 	if len(p.of) >= maxPaces {
 		for name, l := range p.of { // who was silent for a second has nothing to be remembered
-			if l.TokensAt(now) >= float64(p.perSecond) {
+			if min(l.calls.TokensAt(now), l.renewals.TokensAt(now)) >= float64(p.perSecond) {
 				delete(p.of, name)
 			}
 		}
 	}
 	if len(p.of) >= maxPaces {
 		if p.others == nil {
-			p.others = rate.NewLimiter(rate.Limit(p.perSecond), p.perSecond)
+			p.others = newPace(p.perSecond)
 		}
 		return p.others
 	}
-	l := rate.NewLimiter(rate.Limit(p.perSecond), p.perSecond)
+	l := newPace(p.perSecond)
 	p.of[who] = l
 	return l
 }

@@ -66,3 +66,30 @@ func TestTheStepsOfABatchCountAsCallsForASecondAtMost(t *testing.T) {
 		}
 	})
 }
+
+func TestRenewalsPassTheDebtOfBatchesUpToALimitOfTheirOwn(t *testing.T) {
+	batch := &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: make([]*boardpb.WorkStep, 128)}}}
+	for _, renewal := range []*boardpb.Command{
+		{Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: &boardpb.LoopKeepalive{}}},
+		{Op: &boardpb.Command_Heartbeat{Heartbeat: &boardpb.Heartbeat{}}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p, actor := NewPaces(100), &boardpb.Actor{Principal: "w1"}
+			for second := range 5 {
+				for range 8 {
+					p.TakeFor(actor, batch)
+				}
+				passed := 0
+				for range 150 {
+					if p.TakeFor(actor, renewal) == nil {
+						passed++
+					}
+				}
+				if passed != 100 {
+					t.Fatalf("in second %d, %d of %v passed, want 100", second, passed, renewal)
+				}
+				time.Sleep(time.Second)
+			}
+		})
+	}
+}
