@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 // Claims of the next item, alone or with a completion, share a commit when the loops of one Board make many at
@@ -79,6 +80,9 @@ type sharedBatch struct {
 
 	tried chan struct{} // closed once a call's usual time has brought an answer or none
 	lost  error         // set before tried closes, if the outcome is unknown
+	// shutOut is made with lost, and closed if the nodes refuse this client. A new token may mend that, so
+	// the batch goes on asking, but its callers do not wait for one.
+	shutOut chan struct{}
 
 	settled chan struct{} // closed once ans and err are final
 	ans     answer
@@ -157,6 +161,8 @@ func (s *sharedBatch) await(ctx context.Context) error {
 		select {
 		case <-s.settled:
 			return nil
+		case <-s.shutOut:
+			return ownCopy(s.lost)
 		case <-ctx.Done():
 		}
 	case <-ctx.Done():
@@ -262,6 +268,9 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 	op.ProtoReflect().SetUnknown(*batch.encoded) // protobuf sends these bytes as they are
 	cmd := &boardpb.Command{IdempotencyKey: key, Op: &boardpb.Command_WorkBatch{WorkBatch: op}}
 	ans, err := b.submit(b.c.ctx, cmd)
+	if err != nil && ans.uncertain { // a refused session says nothing about the earlier tries
+		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, nil, "an answer was lost, and then: %v", err)
+	}
 	if !errors.Is(err, ErrUnknown) {
 		batch.ans, batch.err = ans, b.judgeBatch(ans, err, batch.steps)
 		close(batch.settled)
@@ -271,16 +280,18 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 		return
 	}
 	b.landed(f)
-	batch.lost, batch.err = err, err
+	batch.lost, batch.err, batch.shutOut = err, err, make(chan struct{})
 	close(batch.tried)
 	defer close(batch.settled)
-	for n := 0; errors.Is(err, ErrUnavailable) || errors.Is(err, ErrLimitRequests); n++ {
-		if b.c.rest(b.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
+	for n := 0; b.c.rest(b.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) == nil; n++ {
+		switch ans, err := b.resubmit(b.c.ctx, cmd); {
+		case err == nil && !hidesEarlierTries(cmd, ans.result):
+			batch.ans, batch.err = ans, b.judgeBatch(ans, nil, batch.steps)
 			return
+		case errors.Is(err, ErrReset): // the loops end with their board
+			return
+		case !survivable(err) && !concurrent.Closed(batch.shutOut):
+			close(batch.shutOut)
 		}
-		ans, err = b.resubmit(b.c.ctx, cmd)
-	}
-	if err == nil && !hidesEarlierTries(cmd, ans.result) {
-		batch.ans, batch.err = ans, b.judgeBatch(ans, nil, batch.steps)
 	}
 }

@@ -54,7 +54,9 @@ func (g *guarded) client(cfg client.Config) *client.Client {
 	if cfg.TLS == nil {
 		cfg.TLS = g.passports.client(certs.Paths{CA: filepath.Join(g.passports.dir, "bundle.crt")})
 	}
-	cfg.Dialer = g.Dial
+	if cfg.Dialer == nil {
+		cfg.Dialer = g.Dial
+	}
 	if cfg.Endpoints == nil {
 		for i := range g.Members {
 			cfg.Endpoints = append(cfg.Endpoints, g.Addr(i))
