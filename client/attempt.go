@@ -9,6 +9,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/stepkey"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -55,8 +56,15 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	w.stopClaiming() // this is the last item of a worker that drains
 	w.noGrace.Store(true)
+	key := stringFrom(ctx, identityKey)
 	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
+		// The board remembers a refusal too, so the command that follows needs another key; FinishBatch uses those of
+		// stepkey.Next. A reused key stays, because no item may be failed for that refusal.
+		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
+			key = stepkey.Branch(key, "refused")
+			w.working = WithIdempotencyKey(ctx, key)
+		}
 		if refused == nil {
 			res = got
 		} else if err == nil && (postpones || !errors.Is(refused, ErrNotActive)) { // feature level 1 fails what it cannot park

@@ -40,3 +40,38 @@ func TestFinishDoesNotRefundAFailureThatComesAfterItsDeadline(t *testing.T) {
 		b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_HELD, 1, 1)
 	})
 }
+
+func TestARefusedResultEndsItsLeaseUnderAnIdempotencyKey(t *testing.T) {
+	for _, level := range []uint32{2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, level, jobSettings(0, 0))
+			b.postMany(4, 8)
+			loop := b.loop()
+			results := allDone(b.claimBatch(t.Context(), loop, 4, 4), jsonOfSize(600<<10))
+			results[2].Done.Result = nil
+			for try := range 2 {
+				outcome, _, err := results[0].Lease.Finish(client.WithIdempotencyKey(t.Context(), "one"), results[0].Done, nil, 0)
+				if outcome != client.AttemptParked || !errors.Is(err, client.ErrTooLarge) {
+					t.Errorf("level %d, try %d: Finish gave %s and %v", level, try, outcome, err)
+				}
+				attempts, err := loop.FinishBatch(client.WithIdempotencyKey(t.Context(), "many"), results[1:])
+				if got := outcomesOf(attempts); got != "parked, done, parked" || !errors.Is(err, client.ErrTooLarge) {
+					t.Errorf("level %d, try %d: FinishBatch gave %s and %v", level, try, got, err)
+				}
+			}
+			if n := len(loop.Leases()); n > 0 {
+				t.Errorf("level %d: the loop still renews %d leases", level, n)
+			}
+		})
+	}
+}
+
+func TestFinishFailsNoItemForAReusedIdempotencyKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		ctx := client.WithIdempotencyKey(t.Context(), "once")
+		_, _, err := claim(t, ctx, b.loop(), "jobs/a", time.Hour).Finish(ctx, client.Done{}, nil, 0)
+		b.wantError(err, client.ErrRequestIDReused)
+		b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_HELD, 1, 1)
+	})
+}
