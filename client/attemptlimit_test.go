@@ -150,3 +150,47 @@ func TestAWorkerWithoutALimitWarnsOnceOfAnItemThatKeepsFailing(t *testing.T) {
 		}
 	})
 }
+
+func TestAPanicThatLeavesWorkAbortsTheOtherSlots(t *testing.T) {
+	for _, leave := range []func(){runtime.Goexit, func() { panic("boom") }} {
+		synctest.Test(t, func(t *testing.T) {
+			b := boardWithHook(t, func(text string) string {
+				if strings.Contains(text, "slow") {
+					time.Sleep(900 * time.Millisecond)
+				}
+				return ""
+			})
+			b.postMany(3, 8)
+			// The nonces tell the slots apart. The first runs on the goroutine of Work's caller.
+			nonces := map[string]string{}
+			for _, nonce := range []string{"slot", "slot-1"} {
+				loop, err := b.OpenLoop(t.Context(), client.LoopOptions{Nonce: nonce, Manual: true})
+				b.wantError(err, nil)
+				nonces[loop.ID()] = nonce
+			}
+			ended := make(chan client.Attempt, 3)
+			opts := client.WorkOptions{Pattern: "jobs/*", Concurrency: 3, Loop: client.LoopOptions{Nonce: "slot"},
+				OnItem: func(a client.Attempt) { ended <- a }}
+			go func() {
+				defer func() { _ = recover() }()
+				_ = b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+					switch nonces[l.Loop().ID()] {
+					case "slot":
+						time.Sleep(300 * time.Millisecond)
+						leave()
+					case "slot-1": // its completion is under way at the panic
+						return client.Done{Result: []byte(`"slow"`)}, nil
+					}
+					if time.Sleep(2 * l.Duration()); !errors.Is(context.Cause(ctx), client.ErrAborted) {
+						t.Errorf("the context of another slot has the cause %v", context.Cause(ctx))
+					}
+					return client.Done{}, ctx.Err()
+				})
+			}()
+			if got := outcomesOf([]client.Attempt{<-ended, <-ended, <-ended}); got != "failed, done, given back" {
+				t.Errorf("got %s", got)
+			}
+			time.Sleep(time.Minute) // the slots close their loops
+		})
+	}
+}

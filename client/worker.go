@@ -58,7 +58,8 @@ var (
 	// error that wraps it, the item goes back without using up an attempt, and Work finishes its
 	// other items and returns that error.
 	ErrStopWork = errors.New("the worker cannot continue")
-	// ErrAborted is the cause of a work function's context after WorkOptions.Abort was closed.
+	// ErrAborted is the cause of a work function's context after WorkOptions.Abort was closed,
+	// or after a panic or runtime.Goexit has left Work.
 	ErrAborted = errors.New("the work was aborted")
 )
 
@@ -111,7 +112,6 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	defer abort()
 	w.working = working
 	parting, release := outlast(working, partingTime)
-	defer release()
 	w.parting = parting
 	go func() {
 		select {
@@ -140,6 +140,7 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	stopMonitor()
 	monitor.Wait()
 	w.finalProgress()
+	release() // not deferred: after a panic, the calls of the other slots still get partingTime
 	return w.err
 }
 
@@ -211,6 +212,17 @@ func survivable(err error) bool {
 func (w *worker) runSlot(opts LoopOptions) {
 	var loop *Loop
 	defer func() { w.close(loop) }()
+	var current atomic.Pointer[Lease]
+	// Without Abort, fn runs under its lease's context, which saves one for each item. A panic that leaves Work
+	// must still end it. The lease is renewed until fn has returned.
+	if w.opts.Abort == nil {
+		defer context.AfterFunc(w.working, func() {
+			w.stopClaiming() // first, so that no later lease begins
+			if lease := current.Load(); lease != nil {
+				lease.endContext(ErrAborted)
+			}
+		})()
+	}
 	for failures := 0; w.claiming.Err() == nil; {
 		var err error
 		if loop == nil {
@@ -218,7 +230,7 @@ func (w *worker) runSlot(opts LoopOptions) {
 		}
 		worked := false
 		if err == nil {
-			worked, err = w.series(loop)
+			worked, err = w.series(loop, &current)
 		}
 		if worked && w.opts.LoopPerItem {
 			used := loop
@@ -246,7 +258,7 @@ func (w *worker) runSlot(opts LoopOptions) {
 }
 
 // series claims an item, unless none comes in time, and works for as long as each completion brings another.
-func (w *worker) series(loop *Loop) (worked bool, err error) {
+func (w *worker) series(loop *Loop, current *atomic.Pointer[Lease]) (worked bool, err error) {
 	holding, letGo := context.WithCancel(context.WithoutCancel(w.working))
 	defer letGo() // also when fn panics
 	leases, err := w.next(holding, loop)
@@ -260,7 +272,9 @@ func (w *worker) series(loop *Loop) (worked bool, err error) {
 	for lease := leases[0]; lease != nil; {
 		var ended Attempt
 		w.attemptsBegan(1)
+		current.Store(lease)
 		ended, lease = w.attempt(holding, lease)
+		current.Store(nil)
 		w.attemptEnded(ended)
 	}
 	return true, nil
