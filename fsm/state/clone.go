@@ -26,21 +26,20 @@ func CloneLease(l *boardpb.Lease) *boardpb.Lease { return copyLease(new(boardpb.
 // CloneLease copies a lease that this Txn will put. The next Txn uses its memory again.
 func (x *Txn) CloneLease(l *boardpb.Lease) *boardpb.Lease { return copyLease(x.s.leases.next(), l) }
 
+// copyLease assigns the fields one by one, because a literal would be built on the stack and copied again.
 func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
-	*to = boardpb.Lease{
-		Key: l.Key, State: l.State, Generation: l.Generation, Owner: l.Owner, Loop: l.Loop,
-		AcquiredTMs: l.AcquiredTMs, AcquiredWallMs: l.AcquiredWallMs, HeartbeatTMs: l.HeartbeatTMs,
-		ExpiresTMs: l.ExpiresTMs, DurationMs: l.DurationMs, GrantSeq: l.GrantSeq, LetGo: l.LetGo,
-		Attempts: l.Attempts, FreeTMs: l.FreeTMs, EndedBy: l.EndedBy, Reason: l.Reason,
-		ResultRef: l.ResultRef, Posted: l.Posted, QueuePos: l.QueuePos, Previous: l.Previous,
-		PartialRefs: l.PartialRefs, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs, Rev: l.Rev,
-		First: l.First, Execution: l.Execution,
-		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
-		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted, DelayMs: l.DelayMs,
-		MaxAttempts: l.MaxAttempts, EarlierAttempts: l.EarlierAttempts,
-		Cancelled: l.Cancelled, Assignee: l.Assignee, After: l.After, Awaiting: l.Awaiting, Unmatched: l.Unmatched, NeedsPos: l.NeedsPos,
-		TimeLimitMs: l.TimeLimitMs, Retried: l.Retried, Poster: l.Poster, LockFor: l.LockFor,
-	}
+	to.Key, to.State, to.Generation, to.Owner = l.Key, l.State, l.Generation, l.Owner
+	to.Loop, to.AcquiredTMs, to.AcquiredWallMs, to.HeartbeatTMs = l.Loop, l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs
+	to.ExpiresTMs, to.DurationMs, to.GrantSeq, to.LetGo = l.ExpiresTMs, l.DurationMs, l.GrantSeq, l.LetGo
+	to.Attempts, to.FreeTMs, to.EndedBy, to.Reason = l.Attempts, l.FreeTMs, l.EndedBy, l.Reason
+	to.ResultRef, to.Posted, to.QueuePos, to.Previous = l.ResultRef, l.Posted, l.QueuePos, l.Previous
+	to.PartialRefs, to.EndedTMs, to.EndedWallMs, to.Rev = l.PartialRefs, l.EndedTMs, l.EndedWallMs, l.Rev
+	to.First, to.Execution, to.PostedVersion, to.PostedPos = l.First, l.Execution, l.PostedVersion, l.PostedPos
+	to.Priority, to.Needs, to.Unmet, to.Dependents = l.Priority, l.Needs, l.Unmet, l.Dependents
+	to.ExpectedDependents, to.PartialOmitted, to.DelayMs, to.MaxAttempts = l.ExpectedDependents, l.PartialOmitted, l.DelayMs, l.MaxAttempts
+	to.EarlierAttempts, to.Cancelled, to.Assignee, to.After = l.EarlierAttempts, l.Cancelled, l.Assignee, l.After
+	to.Awaiting, to.Unmatched, to.NeedsPos, to.TimeLimitMs = l.Awaiting, l.Unmatched, l.NeedsPos, l.TimeLimitMs
+	to.Retried, to.Poster, to.LockFor = l.Retried, l.Poster, l.LockFor
 	return to
 }
 

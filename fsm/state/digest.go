@@ -38,6 +38,10 @@ func (e *encoder) start(kind byte, board string) {
 	e.header = len(e.b)
 }
 
+// u64, str, strs and flag are not inlined: with a copy for each field, one record's code fills much of
+// the processor's instruction cache.
+//
+//go:noinline
 func (e *encoder) u64(v uint64) {
 	for ; v >= 0x80; v >>= 7 { // appending in place stores no pointer, as binary.AppendUvarint would
 		e.b = append(e.b, byte(v)|0x80)
@@ -47,6 +51,7 @@ func (e *encoder) u64(v uint64) {
 
 func (e *encoder) i64(v int64) { e.u64(uint64(v<<1 ^ v>>63)) }
 
+//go:noinline
 func (e *encoder) str(s string) {
 	if e.u64(uint64(len(s))); s != "" {
 		e.b = append(e.b, s...)
@@ -54,6 +59,7 @@ func (e *encoder) str(s string) {
 }
 
 func (e *encoder) bytes(s []byte) { e.u64(uint64(len(s))); e.b = append(e.b, s...) }
+//go:noinline
 func (e *encoder) strs(ss []string) {
 	e.u64(uint64(len(ss)))
 	for _, s := range ss {
@@ -68,6 +74,7 @@ func (e *encoder) u64s(vs []uint64) {
 	}
 }
 
+//go:noinline
 func (e *encoder) flag(v bool) {
 	if v {
 		e.b = append(e.b, 1)
