@@ -388,3 +388,17 @@ func TestAnUnknownFieldIsFoundAnywhereInABatch(t *testing.T) {
 		t.Error("a batch without one was refused")
 	}
 }
+
+func TestABatchWithoutAnIdentityTellsItsLoopsEndingsOnce(t *testing.T) {
+	r := newTextRig(t, state.Level3)
+	r.do(r.command(`enqueue {items {key: "claims/a" value: "1"}}`))
+	loop := r.do(on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{TtlMs: state.MaxLoopTTLMs}}})).Loop
+	r.do(on("w1", loop, 0, claimsOf(1, "claims/*")))
+	r.do(r.command(`force_release {key: "claims/a" reason: "stuck"}`))
+	for _, want := range []int{1, 0} {
+		r.now += 1000
+		if got := r.do(on("w1", loop, 0, claimsOf(2, "claims/*"))); len(got.Ended) != want || len(got.Results[0].Ended) > 0 {
+			t.Errorf("want %d endings in the batch's own answer: %v", want, got)
+		}
+	}
+}

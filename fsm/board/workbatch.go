@@ -43,6 +43,7 @@ type Steps struct {
 
 	granted int                     // bytes of the items in the answer so far
 	told    map[toldEnding]struct{} // endings in the answer so far
+	ownTold []*boardpb.Ended        // endings for the answer to the whole batch
 	summary boardpb.Kept
 	kept    []byte // the summaries of the steps so far
 }
@@ -55,7 +56,7 @@ type toldEnding struct {
 // Begin starts with the work batch that is the Txn's command.
 func (s *Steps) Begin(x *state.Txn) {
 	c := x.Command()
-	s.batch, s.granted, s.told, s.kept = c, 0, nil, s.kept[:0]
+	s.batch, s.granted, s.told, s.ownTold, s.kept = c, 0, nil, nil, s.kept[:0]
 	s.scoped = len(CredentialByID(x.Cluster(), c.Actor.GetCredential()).GetKeys()) > 0
 }
 
@@ -175,6 +176,9 @@ func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
 		return // it would change nothing
 	}
 	if Touch(x, r); own {
+		if c.Seq == 0 && c.IdempotencyKey == "" { // without an identity, the batch's own Touch is not told them again
+			s.ownTold = append(s.ownTold, r.Ended...)
+		}
 		r.Ended = nil
 	}
 	r.Ended = slices.DeleteFunc(r.Ended, func(e *boardpb.Ended) bool {
@@ -225,6 +229,7 @@ func (s *Steps) Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	if !planted.Bug("M60") {
 		remember(x, r, hash, s.kept)
 	}
+	r.Ended = append(r.Ended, s.ownTold...)
 	*s = Steps{kept: s.kept, summary: boardpb.Kept{Numbers: s.summary.Numbers}} // the log entry may go
 }
 
