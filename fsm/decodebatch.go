@@ -66,6 +66,8 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 		case f.is(5, protowire.BytesType) && s.step.Op == nil:
 			s.opClaim.ClaimNext, s.step.Op = &s.done.next, &s.opClaim
 			ok = s.done.decodeNext(f.bytes)
+		case f.is(6, protowire.VarintType):
+			s.step.Joins, ok = f.number != 0, true
 		}
 		return ok
 	})

@@ -62,5 +62,5 @@ func (m *machine) tryStep(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) 
 	if o := c.GetClaimNext(); o != nil && full {
 		return board.AnswerFull(o)
 	}
-	return m.conclude(x, c, board.Run(x, c), full)
+	return m.conclude(x, c, m.steps.Run(x), full)
 }

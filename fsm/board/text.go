@@ -27,6 +27,9 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	switch r.Message, r.Hint = explainQueue(r); {
 	case r.Field == boardpb.FieldAnswerFull:
 		r.Message, r.Hint = explainAnswerFull()
+	case r.Field == boardpb.FieldRunsAlone:
+		first := boardpb.RunsAlone(r.Key) // a repeated answer has lost its text
+		r.Message, r.Hint = first.Message, first.Hint
 	case r.Message != "":
 	case r.Code != boardpb.Code_CODE_UNSPECIFIED:
 		r.Message, r.Hint = explainCode(r)

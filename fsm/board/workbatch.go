@@ -41,6 +41,9 @@ type Steps struct {
 	release   boardpb.Command_Release
 	claimNext boardpb.Command_ClaimNext
 
+	joins    bool // of the current step
+	metRetry bool // a claim has found an item past its first attempt
+
 	granted int                     // bytes of the items in the answer so far
 	told    map[toldEnding]struct{} // endings in the answer so far
 	ownTold []*boardpb.Ended        // endings for the answer to the whole batch
@@ -57,6 +60,7 @@ type toldEnding struct {
 func (s *Steps) Begin(x *state.Txn) {
 	c := x.Command()
 	s.batch, s.granted, s.told, s.ownTold, s.kept = c, 0, nil, nil, s.kept[:0]
+	s.metRetry = false
 	s.scoped = len(CredentialByID(x.Cluster(), c.Actor.GetCredential()).GetKeys()) > 0
 }
 
@@ -68,6 +72,7 @@ func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
 	if one.Loop == c.Loop { // a seq means nothing in another loop
 		one.Seq, one.Floor = c.Seq, c.Floor
 	}
+	s.joins = step.GetJoins()
 	switch o := step.GetOp().(type) {
 	case *boardpb.WorkStep_Complete:
 		s.complete.Complete, one.Op = o.Complete, &s.complete
@@ -143,6 +148,27 @@ func LiveLoop(x *state.Txn) *boardpb.Result {
 		return nil
 	}
 	return cmp.Or(ownLoop(x, c), &boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: c.Loop})
+}
+
+// Run is Run for the current step. It takes back a grant that would put a retried item together with others.
+func (s *Steps) Run(x *state.Txn) *boardpb.Result {
+	o := s.one.GetClaimNext()
+	if o == nil {
+		return Run(x, &s.one)
+	}
+	if !s.joins || !s.metRetry {
+		r := Run(x, &s.one)
+		if s.metRetry = s.metRetry || grantsRetry(r); !s.joins || !s.metRetry {
+			return r
+		}
+		x.Discard()
+	}
+	return boardpb.RunsAlone(o.Pattern)
+}
+
+// grantsRetry counts attempts as the clients do, so that both agree on which items run alone.
+func grantsRetry(r *boardpb.Result) bool {
+	return r.Outcome == boardpb.Outcome_OUTCOME_OK && cmp.Or(r.Attempt, boardpb.AttemptByHistory(r.Previous, r.Attempts)) > 1
 }
 
 // Full tells that the answer has no room for another item.

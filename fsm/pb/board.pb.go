@@ -5980,7 +5980,10 @@ type WorkStep struct {
 	//	*WorkStep_Fail
 	//	*WorkStep_Release
 	//	*WorkStep_ClaimNext
-	Op            isWorkStep_Op `protobuf_oneof:"op"`
+	Op isWorkStep_Op `protobuf_oneof:"op"`
+	// With claim_next: the item is to run together with others, which a retried item must not. If the next item or
+	// one that an earlier claim_next got is past its first attempt, the answer is timeout with the field runs_alone.
+	Joins         bool `protobuf:"varint,6,opt,name=joins,proto3" json:"joins,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6063,6 +6066,13 @@ func (x *WorkStep) GetClaimNext() *ClaimNext {
 		}
 	}
 	return nil
+}
+
+func (x *WorkStep) GetJoins() bool {
+	if x != nil {
+		return x.Joins
+	}
+	return false
 }
 
 type isWorkStep_Op interface {
@@ -14996,14 +15006,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
 	"\x04park\x18\x05 \x01(\bR\x04park\"?\n" +
 	"\tWorkBatch\x122\n" +
-	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x89\x02\n" +
+	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x9f\x02\n" +
 	"\bWorkStep\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12:\n" +
 	"\bcomplete\x18\x02 \x01(\v2\x1c.raftboard.board.v1.CompleteH\x00R\bcomplete\x12.\n" +
 	"\x04fail\x18\x03 \x01(\v2\x18.raftboard.board.v1.FailH\x00R\x04fail\x127\n" +
 	"\arelease\x18\x04 \x01(\v2\x1b.raftboard.board.v1.ReleaseH\x00R\arelease\x12>\n" +
 	"\n" +
-	"claim_next\x18\x05 \x01(\v2\x1d.raftboard.board.v1.ClaimNextH\x00R\tclaimNextB\x04\n" +
+	"claim_next\x18\x05 \x01(\v2\x1d.raftboard.board.v1.ClaimNextH\x00R\tclaimNext\x12\x14\n" +
+	"\x05joins\x18\x06 \x01(\bR\x05joinsB\x04\n" +
 	"\x02op\"V\n" +
 	"\x06Reopen\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +

@@ -6,3 +6,13 @@ const MaxWorkSteps = 256
 // FieldAnswerFull is the field of a claim in a WorkBatch that was granted nothing, because the answer had no room for
 // another item. Items may be ready, so the caller should claim again at once.
 const FieldAnswerFull = "answer_full"
+
+// FieldRunsAlone is the field of a claim with WorkStep.Joins that was granted nothing, because a retried item would
+// have had company. The next item keeps its place in the queue.
+const FieldRunsAlone = "runs_alone"
+
+// RunsAlone is the answer with that field to a claim of a pattern.
+func RunsAlone(pattern string) *Result {
+	return &Result{Outcome: Outcome_OUTCOME_TIMEOUT, Key: pattern, Field: FieldRunsAlone,
+		Message: "the batch ends here, because an item runs alone from its second attempt on", Hint: "claim again in the next batch"}
+}

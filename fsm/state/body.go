@@ -176,6 +176,7 @@ func (e *encoder) workBatch(o *boardpb.WorkBatch) {
 		if step.Op != nil {
 			e.u64(0)
 		}
+		e.flagField(6, step.Joins)
 		e.u64(0)
 	}
 }
