@@ -18,12 +18,41 @@ func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts Claim
 	if err := checkBatchSize(n); err != nil {
 		return nil, nil, err
 	}
-	return l.claimBatch(ctx, ctx, opts, opts.next(pattern), n)
+	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n})
 }
 
+// claimBatch is the claim of a worker. Only the last of its items can be a retried one, and that has others before
+// it only if the claims had to go one by one.
 func (l *Loop) claimBatch(ctx, work context.Context, opts ClaimOptions, op *boardpb.ClaimNext, n int) ([]*Lease, *boardpb.Result, error) {
-	if n == 1 {
-		return l.claimAny(ctx, work, opts, claimNextCommand(op))
+	return l.claimUpTo(ctx, work, opts, batchClaim{op: op, size: n, retriesAlone: true})
+}
+
+// batchClaim says which items make up a batch.
+type batchClaim struct {
+	op           *boardpb.ClaimNext
+	size         int
+	retriesAlone bool
+}
+
+func (c batchClaim) wantsMore(have []*Lease) bool {
+	return len(have) < c.size && (!c.retriesAlone || !endsInRetry(have))
+}
+
+func endsInRetry(leases []*Lease) bool { return len(leases) > 0 && leases[len(leases)-1].Attempt() > 1 }
+
+// steps asks for as many of the missing items as one command can.
+func (c batchClaim) steps(have int) []*boardpb.WorkStep {
+	op := &boardpb.WorkStep_ClaimNext{ClaimNext: c.op}
+	steps := slices.Repeat([]*boardpb.WorkStep{{Op: op, Joins: c.retriesAlone}}, min(c.size-have, boardpb.MaxWorkSteps))
+	if have == 0 {
+		steps[0] = &boardpb.WorkStep{Op: op}
+	}
+	return steps
+}
+
+func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchClaim) ([]*Lease, *boardpb.Result, error) {
+	if c.size == 1 {
+		return l.claimAny(ctx, work, opts, claimNextCommand(c.op))
 	}
 	if err := checkWait(opts.Wait); err != nil {
 		return nil, nil, err
@@ -34,14 +63,13 @@ func (l *Loop) claimBatch(ctx, work context.Context, opts ClaimOptions, op *boar
 		defer cancel()
 	}
 	keys := keysFrom(ctx)
-	leases, res, err := l.claimReady(ctx, work, keys, op, n)
+	leases, res, err := l.claimReady(ctx, work, keys, c, nil)
 	if len(leases) == 0 && err == nil && opts.Wait > 0 && passes(res) {
-		leases, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{Wait: opts.Wait}, claimNextCommand(op))
+		leases, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{Wait: opts.Wait}, claimNextCommand(c.op))
 		if len(leases) == 0 {
 			return nil, res, err
 		}
-		more, _, _ := l.claimReady(ctx, work, keys, op, n-1) // the caller's next claim meets a refusal again
-		leases = append(leases, more...)
+		leases, _, _ = l.claimReady(ctx, work, keys, c, leases) // the caller's next claim meets a refusal again
 	}
 	switch {
 	case len(leases) > 0:
@@ -53,12 +81,11 @@ func (l *Loop) claimBatch(ctx, work context.Context, opts ClaimOptions, op *boar
 	return nil, res, err
 }
 
-// claimReady claims up to n items without waiting. The Result or the error says why it got no more.
-func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, op *boardpb.ClaimNext, n int) (leases []*Lease, res *boardpb.Result, err error) {
-	step := stepOf(claimNextCommand(op))
+// claimReady adds items to leases without waiting. The Result or the error says why it got no more.
+func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClaim, leases []*Lease) (_ []*Lease, res *boardpb.Result, err error) {
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, work, cmd) }
-	for len(leases) < n {
-		steps := slices.Repeat([]*boardpb.WorkStep{step}, min(n-len(leases), boardpb.MaxWorkSteps))
+	for c.wantsMore(leases) {
+		steps := c.steps(len(leases))
 		ans, err := l.b.sendSteps(keys.next(ctx), steps, send)
 		if errors.Is(err, errOneByOne) {
 			break
@@ -73,9 +100,9 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, op *boardpb
 			return leases, res, nil
 		}
 	}
-	for len(leases) < n {
+	for c.wantsMore(leases) {
 		var one []*Lease
-		one, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{}, claimNextCommand(op))
+		one, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{}, claimNextCommand(c.op))
 		if res, err = lenient(res, err); len(one) == 0 {
 			break
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -33,9 +32,6 @@ func (b *Board) WorkBatch(ctx context.Context, opts WorkOptions, size int, fn fu
 type batchWork struct {
 	size int
 	fn   func(context.Context, []*Lease) ([]ItemResult, error)
-	// setAside counts the items that were given back to come alone. They are first in the queue, so the
-	// next claims ask for one item each.
-	setAside atomic.Int64
 }
 
 // wanted is how many items the next claim of a slot asks for.
@@ -43,25 +39,27 @@ func (w *worker) wanted() int {
 	if w.batch == nil {
 		return 1
 	}
-	for {
-		n := w.batch.setAside.Load()
-		if n == 0 {
-			return w.batch.size
-		}
-		if w.batch.setAside.CompareAndSwap(n, n-1) {
-			return 1
-		}
-	}
+	return w.batch.size
 }
 
 var errNoResult = errors.New("the work function returned no result for this item of its batch")
 
-// attemptBatch is attempt for the items of one claim.
+// attemptBatch is attempt for the items of one claim. A retried item that came behind others waits for a call of its
+// own. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
 func (w *worker) attemptBatch(leases []*Lease) {
+	if last := len(leases) - 1; last > 0 && endsInRetry(leases) {
+		defer w.attemptTogether(leases[last:]) // after a panic the worker has stopped, so this gives it back
+		leases = leases[:last]
+	}
+	w.attemptTogether(leases)
+}
+
+// attemptTogether calls the function once.
+func (w *worker) attemptTogether(leases []*Lease) {
 	leases, unfit := split(leases, w.mayBegin)
 	w.attemptsBegan(len(unfit))
 	w.attemptsEnded(w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
-	if leases = w.setRetriesAside(leases); len(leases) == 0 {
+	if len(leases) == 0 {
 		return
 	}
 	w.attemptsBegan(len(leases))
@@ -91,22 +89,6 @@ func split(leases []*Lease, is func(*Lease) bool) (yes, no []*Lease) {
 		}
 	}
 	return yes, no
-}
-
-// setRetriesAside returns the items on their first attempt, or else one other. It gives the rest back, because
-// their time limit would run while they waited, and a crash would cost them an attempt.
-func (w *worker) setRetriesAside(leases []*Lease) []*Lease {
-	fresh, retried := split(leases, func(l *Lease) bool { return l.Attempt() <= 1 })
-	if len(retried) == 0 {
-		w.batch.setAside.Store(0) // other workers have taken them
-		return fresh
-	}
-	if len(fresh) == 0 {
-		fresh, retried = retried[:1], retried[1:]
-	}
-	w.endAll(retried, func(i int) Attempt { return w.giveBack(retried[i], nil) })
-	w.batch.setAside.Add(int64(len(retried)))
-	return fresh
 }
 
 // batchContext ends when the work is aborted, or with the cause of the lease that ends last.

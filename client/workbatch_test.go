@@ -139,3 +139,52 @@ func TestWorkBatchOnAFullBoardBlamesNoItem(t *testing.T) {
 		b.wantItem(jobKey(0), boardpb.ItemStatus_ITEM_STATUS_READY, 1, 0)
 	})
 }
+
+func TestARetriedItemRunsAloneInItsTurnAndNothingIsGivenBack(t *testing.T) {
+	for _, level := range []uint32{1, 2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, level, jobSettings(2, 0), jobKey(0), jobKey(1), jobKey(2), jobKey(3))
+			loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+			b.wantError(err, nil)
+			for _, lease := range b.claimBatch(t.Context(), loop, 2, 2) {
+				_, err := lease.Fail(t.Context(), "out of memory", 0)
+				b.wantError(err, nil)
+			}
+			for i := 4; i < 6; i++ {
+				_, err := b.Post(t.Context(), jobKey(i), []byte("1"))
+				b.wantError(err, nil)
+			}
+			var opts client.WorkOptions
+			if level == 3 {
+				opts.TimeLimit = 3 * time.Second // too short for an item that waits for another call
+			}
+			var calls string
+			b.wantError(b.workBatch(opts, 8, func(_ context.Context, leases []*client.Lease) ([]client.ItemResult, error) {
+				for _, l := range leases {
+					calls += strings.TrimPrefix(l.Key(), "jobs/00")
+					if l.Generation() != uint64(l.Attempt()) {
+						t.Errorf("level %d: attempt %d at %s took %d grants", level, l.Attempt(), l.Key(), l.Generation())
+					}
+				}
+				calls += ";"
+				time.Sleep(2 * time.Second)
+				return allDone(leases, nil), nil
+			}, "0 2 done", "1 2 done", "2 1 done", "3 1 done", "4 1 done", "5 1 done"), nil)
+			if want := "23;0;1;45;"; calls != want {
+				t.Errorf("level %d: the calls got %s, want %s", level, calls, want)
+			}
+		})
+	}
+}
+
+func TestAPanicGivesBackTheRetriedItemThatWaitsForItsCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(0, 0), jobKey(0), jobKey(1))
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		b.wantError(err, nil)
+		_, err = b.claimBatch(t.Context(), loop, 1, 1)[0].Fail(t.Context(), "out of memory", 0)
+		b.wantError(err, nil)
+		defer func() { _ = recover() }()
+		_ = b.workBatch(client.WorkOptions{}, 2, func(context.Context, []*client.Lease) ([]client.ItemResult, error) { panic("bug") }, "0 2 given back", "1 1 failed")
+	})
+}
