@@ -43,6 +43,7 @@ func claimBatch(q *request, in *struct {
 	inLoop
 	nextBatch
 	Wait     int64  `json:"wait_ms" doc:"How long to wait in line for the first item, at most 600000."`
+	Alone    bool   `json:"retries_alone" doc:"End the batch before an item that is past its first attempt, or after it if it comes first."`
 	BodyLoop string `json:"loop" doc:"The same as the parameter. A batch without a loop or agent name gets a loop of its own."`
 }) (jsonform.Object, error) {
 	who, err := q.claimant(in.inLoop, in.BodyLoop)
@@ -55,7 +56,7 @@ func claimBatch(q *request, in *struct {
 		return nil, badRequest("count", "add the most items that you can work on at once", "the field count is missing")
 	}
 	req := in.request()
-	req.WaitMs = in.Wait
+	req.WaitMs, req.RetriesAlone = in.Wait, in.Alone
 	got, err := q.loops.ClaimBatch(q.ctx, who, req, *in.Count)
 	switch {
 	case err != nil:

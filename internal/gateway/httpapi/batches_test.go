@@ -88,6 +88,18 @@ func TestABatchWaitsOnlyForItsFirstItem(t *testing.T) {
 	})
 }
 
+func TestARetriedItemComesAloneAlsoAfterAWait(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		const body = `{"next":"claims/*","count":4,"wait_ms":30000,"retries_alone":true}`
+		const failed = `"fail":{"retry_after_ms":5000}`
+		c.postNumbered(0, 3)
+		c.call(200, "POST /claims/finish", `{`+c.call(200, "POST /claims/batch", body).endings(failed, failed, failed)+`}`)
+		for range 3 { // the first of them has to wait
+			c.call(200, "POST /claims/batch", body).want(`{"claims":[{"attempt":2,"generation":2}],"no_more":{"field":"runs_alone"}}`)
+		}
+	})
+}
+
 func TestOneCallRenewsABatch(t *testing.T) {
 	run(t, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 3)

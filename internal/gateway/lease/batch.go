@@ -52,7 +52,10 @@ func (e Ending) step() *boardpb.WorkStep {
 // steps asks for count items of r.Next for a loop, or for the command's loop if that is "".
 func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
 	op := &boardpb.ClaimNext{Pattern: r.Next, DurationMs: r.TTLMs, MaxAttempts: r.MaxAttempts, TimeLimitMs: r.TimeLimitMs}
-	return slices.Repeat([]*boardpb.WorkStep{{Loop: loop, Op: &boardpb.WorkStep_ClaimNext{ClaimNext: op}}}, count)
+	step := &boardpb.WorkStep_ClaimNext{ClaimNext: op}
+	steps := slices.Repeat([]*boardpb.WorkStep{{Loop: loop, Op: step, Joins: r.RetriesAlone}}, count)
+	steps[0] = &boardpb.WorkStep{Loop: loop, Op: step}
+	return steps
 }
 
 func checkCount(field string, count int) error {
@@ -103,8 +106,10 @@ func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count 
 		return Batch{Missing: res}, nil
 	case count == 1:
 		return Batch{Grants: first}, nil
+	case req.RetriesAlone && client.AttemptOf(first[0].Result) > 1:
+		return Batch{Grants: first, Missing: boardpb.RunsAlone(req.Next)}, nil
 	}
-	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.steps("", count-1))
+	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.steps("", count)[1:])
 	if err != nil {
 		if who.Key == "" {
 			cleanUpAfter(ctx, func(ctx context.Context) { ls.giveBackAll(ctx, who, []Handle{first[0].Handle}) })

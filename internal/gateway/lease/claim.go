@@ -33,6 +33,8 @@ type Request struct {
 
 	MaxAttempts uint32 // 0: no limit
 	TimeLimitMs int64  // 0: no limit
+
+	RetriesAlone bool // of ClaimBatch: an item past its first attempt comes without others
 }
 
 func (r Request) check() error {
