@@ -9,7 +9,8 @@ import subprocess
 import threading
 
 import pytest
-from cluster import ROOT
+from cluster import ROOT, Cluster
+from relay import Relay
 
 import raftboard
 from raftboard import Item, Permanent, RetryAfter, StopWork, Stuck, WorkSummary
@@ -36,6 +37,13 @@ def posted_routes(relay):
     requests = dict.fromkeys(relay.requests.queue.copy())
     found = (re.match(rb"POST \S*/claims\S*?(/\w+) ", request) for request in requests)
     return [match[1].decode() for match in found if match and match[1] != b"/ended"]
+
+
+def no_route():
+    """What a node without batches answers."""
+    body = b'{"code":"bad_request","field":"path","message":"there is no route"}'
+    head = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body)
+    return head + body
 
 
 def assert_no_attempt_was_used(board, count):
@@ -87,7 +95,7 @@ def test_a_batch_waits_for_its_first_item_and_is_renewed_in_one_request(board, r
         assert all(relay.board.finish_batch(leases, squares(leases)))
 
 
-def test_a_worker_finishes_and_claims_in_one_request_although_answers_are_lost(board, relay):
+def test_a_worker_keeps_its_loop_and_runs_each_item_once_although_answers_are_lost(board, relay):
     post(board, 10)
     relay.lose_first_answers()
     sizes = []
@@ -98,7 +106,8 @@ def test_a_worker_finishes_and_claims_in_one_request_although_answers_are_lost(b
 
     assert relay.board.work_batch("claims/*", job, size=4, until_empty=True) == WorkSummary(done=10)
     assert (sizes, results(board)) == ([4, 4, 2], [n * n for n in range(10)])
-    assert posted_routes(relay)[:4] == ["/batch"] + ["/finish"] * 3
+    assert posted_routes(relay)[:6] == ["/batch", "/finish"] * 3
+    assert len({board.get(f"claims/{n}").json["lease"]["loop"] for n in range(10)}) == 1
 
 
 def test_results_that_exceed_one_request_are_all_stored(board):
@@ -140,6 +149,69 @@ def test_an_item_that_ends_every_batch_is_parked_alone(board, fault):
         board.work_batch("claims/*", job, size=4, until_empty=True, max_attempts=2, retry_after=0)
     assert results(board) == [n * n for n in range(9) if n != 1]
     assert counts(board) == {"done": 8, "parked": 1}
+
+
+@pytest.mark.parametrize("level", [1, 2, 3])
+def test_a_retried_item_runs_alone_and_nothing_is_given_back(binary, tmp_path, level):
+    calls = []
+
+    def job(leases):
+        calls.append([lease.input for lease in leases])
+        return [(lease.generation, counts(board)["held"] - len(leases)) for lease in leases]
+
+    flags = (f"--max-feature-level={level}",)
+    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
+        for n in range(6):
+            board.post(f"claims/{n}", n)
+            if n in (2, 3):
+                with board.claim(f"claims/{n}") as lease:
+                    lease.fail("out of memory", retry_after=0)
+        assert board.work_batch("claims/*", job, size=8, until_empty=True) == WorkSummary(done=6)
+        grants, waiting = zip(*(board.get(f"claims/{n}").value for n in range(6)), strict=True)
+    assert grants == (1, 1, 2, 2, 1, 1)
+    if level == 3:
+        assert calls == [[0, 1], [2], [3], [4, 5]] and not any(waiting)
+    else:
+        assert calls == [[0, 1, 4, 5], [2], [3]]
+
+
+def test_a_full_board_takes_the_results_that_fit_and_no_more_is_claimed(board, configure):
+    configure("max_board_bytes=1048576")
+    post(board, 6)
+    for n in range(9):
+        board.post(f"claims/ballast{n}", "x" * 100_000)
+    with pytest.raises(raftboard.Error, match="limit_board_bytes"):
+        board.work_batch("claims/*", lambda leases: ["x" * 200_000] * 3 + [1], size=4, until_empty=True)
+    assert results(board)[-1] == 1
+    with board.claim("claims/4", wait=60) as lease:
+        assert lease.generation == 1
+
+
+def test_a_refused_release_does_not_cost_the_results_behind_it(binary, tmp_path):
+    with (
+        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=2",)) as node,
+        Relay(node.http[0]) as relay,
+        raftboard.Board(relay.url, name="alice", timeout=60) as board,
+    ):
+        post(board, 3)
+        relay.own_answers, relay.own_answers_for = [no_route()], b"/claims/finish"
+        with pytest.raises(raftboard.Error, match="not_active"):
+            board.work_batch("claims/*", lambda leases: [RetryAfter(1), 1, 4], size=3, until_empty=True)
+        assert counts(board).get("done") == 2
+
+
+def test_a_worker_that_stops_in_an_outage_names_the_results_that_it_could_not_store(board, relay, connect, caplog):
+    post(board, 3)
+
+    def job(leases):
+        relay.cut_off = True
+        return [0, 1, StopWork("no GPU")]
+
+    with pytest.raises(StopWork) as raised:
+        connect(url=relay.url, timeout=1).work_batch("claims/*", job, size=3)
+    relay.cut_off = False
+    (note,) = raised.value.__notes__
+    assert "claims/0, claims/1 may not be stored" in note and note in caplog.text
 
 
 def test_a_job_is_stopped_at_its_time_limit_and_when_its_last_item_is_cancelled(board, options):
@@ -194,12 +266,10 @@ def test_ctrl_c_gives_a_batch_back(board, start_script):
 
 
 def test_a_node_without_batches_gets_the_items_one_by_one(board, relay):
-    body = b'{"code":"bad_request","field":"path","message":"there is no route"}'
-    head = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body)
     post(board, 3)
-    relay.own_answers, relay.own_answers_for = [head + body] * 3, b"/claims/batch"
+    relay.own_answers, relay.own_answers_for = [no_route()] * 3, b"/claims/batch"
     with relay.board.claim_batch("claims/*", 3) as leases:
-        relay.own_answers, relay.own_answers_for = [head + body], b"/claims/finish"
+        relay.own_answers, relay.own_answers_for = [no_route()], b"/claims/finish"
         assert all(relay.board.finish_batch(leases, squares(leases)))
     assert results(board) == [0, 1, 4]
     assert posted_routes(relay) == ["/complete"] * 3

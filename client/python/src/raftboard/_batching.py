@@ -14,6 +14,7 @@ from ._session import MAX_BODY_BYTES, Request, Session, post
 
 MAX_BATCH = 256
 FINISH = "claims/finish"
+BATCH_FIELDS = ("count", "retries_alone")
 ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
 RENEWALS_MEET_IN = 0.01
 
@@ -70,13 +71,13 @@ def in_parts(endings: Sequence[Ending]) -> Iterator[list[Ending]]:
         yield part
 
 
-def finish_request(endings: Sequence[Ending], claim: Object) -> Request:
+def finish_request(endings: Sequence[Ending]) -> Request:
     """Join the bodies of the single requests, so that no result is encoded twice."""
     items = []
     for ending in endings:
         _, handle, verb = ending.request.path.split("/")
         items.append(b'{"lease":%b,"%b":%b}' % (encode(handle), verb.encode(), ending.request.body))
-    return Request("POST", FINISH, b'{"items":[%b]%b' % (b",".join(items), b"," + encode(claim)[1:] if claim else b"}"))
+    return Request("POST", FINISH, b'{"items":[%b]}' % b",".join(items))
 
 
 async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
@@ -104,7 +105,7 @@ async def finish_each(session: Session, endings: Sequence[Ending]) -> list[Objec
     """Return the board's answer for each ending, whether it is a refusal or not."""
     rows: list[Object] = []
     for part in in_parts(endings):
-        answer = await send_endings(session, part, finish_request(part, {}))
+        answer = await send_endings(session, part, finish_request(part))
         rows += answer["results"] if answer else [await _finish_alone(ending) for ending in part]
     for ending in endings:
         if ending.hold.loss():
@@ -157,7 +158,7 @@ class SharedRenewals:
 
 
 class BatchClaim(Claim):
-    """A claim of several items by pattern. Finishing some of them can add the next ones to `holds`."""
+    """A claim of several items by pattern."""
 
     route = "claims/batch"
 
@@ -165,23 +166,39 @@ class BatchClaim(Claim):
         super().__init__(session, count=count, **body)
         self._count = count
         self._old_node = False
+        self._granted_to: str | None = None  # The loop of the last grant.
         self._endings: Sequence[Ending] = ()
 
     async def acquire(self, wait: float = 0) -> None:
         await super().acquire(wait)
-        while self._old_node and self.answer["outcome"] == "ok" and len(self.holds) < self._count:
-            await self._add(post(self.route, **self.body))
+        await self._fill()
+
+    async def again(self) -> None:
+        """Claim what is ready once `holds` is empty. A new loop for each batch would use up the board's loops."""
+        try:
+            await self._add(post(self.route, **self.body, loop=self._granted_to))
+        except Error as error:
+            if error.code not in ("loop_ended", "not_found"):
+                raise
+        await self._fill()
+
+    async def _fill(self) -> None:
+        while self._old_node and self.answer["outcome"] == "ok" and 0 < len(self.holds) < self._count:
+            await self._add(post(self.route, **self.body, loop=self._granted_to))
 
     async def finish(self, endings: Sequence[Ending], request: Request) -> None:
         """Send a finish_request. The leases that it does not end stay as they are."""
-        self._endings = endings
-        await self._add(request)
+        self._endings, self._unanswered = endings, None  # An earlier request would not match these endings.
+        await self._send_shielded(request)
 
     async def _add(self, request: Request) -> None:
         known = len(self.holds)
+        await self._send_shielded(request)
+        await asyncio.gather(*(hold.start() for hold in self.holds[known:]))
+
+    async def _send_shielded(self, request: Request) -> None:
         self._asking = asyncio.create_task(self._send(request))
         await asyncio.shield(self._asking)  # `close` needs the answer.
-        await asyncio.gather(*(hold.start() for hold in self.holds[known:]))
 
     async def _request(self, request: Request) -> None:
         sent = now()
@@ -209,13 +226,15 @@ class BatchClaim(Claim):
             if not is_unknown_to_node(error):
                 raise
             self._old_node = True
-            body = {name: value for name, value in decode(request.body).items() if name != "count"}
+            body = {name: value for name, value in decode(request.body).items() if name not in BATCH_FIELDS}
             self.answer = await self.session.send(replace(request, path=Claim.route, body=encode(body)))
+        if self.answer["outcome"] == "ok":
+            self._granted_to = self.answer.get("loop")
         return self.answer
 
     async def _give_back(self, cause: BaseException | None) -> None:
         await self._learn_grants()
         left = [hold for hold in self.holds if not (hold.ended or hold.reported or hold.loss())]
         for part in in_parts([Ending(hold, self._release(hold.grant, cause), "given_back") for hold in left]):
-            await send_endings(self.session, part, finish_request(part, {}))
+            await send_endings(self.session, part, finish_request(part))
         await super()._give_back(cause)  # It ends what the board has refused, and reports lost leases.

@@ -7,13 +7,13 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ._batching import BatchClaim, Ending, check_size, finish_each, finish_request, in_parts
+from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
 from ._causes import Permanent, StopWork, is_interruption, is_stray_cancellation, postponement
 from ._engine import log, now
-from ._errors import Error, LeaseLost, UnknownOutcome
+from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import ChainedClaim, Hold
 from ._lease import AsyncLease
-from ._records import Object, given
+from ._records import Object
 from ._worker import BaseWorker, ends_worker, passes, some
 
 
@@ -61,6 +61,16 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
     return one_for_each(results, len(leases))
 
 
+def next_call(holds: Sequence[Hold]) -> list[Hold]:
+    """Choose the items on their first attempt, or else one other, since that may end every batch that has it.
+
+    Below feature level 3 a claim can bring both kinds. The retried ones then wait here, because giving them back
+    would send them to the end of the queue.
+    """
+    living = [hold for hold in holds if not hold.loss()]
+    return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
+
+
 @dataclass
 class BatchWorker(BaseWorker[BatchClaim]):
     function: Callable[[Sequence[AsyncLease]], Awaitable[list[Any]]]
@@ -69,39 +79,18 @@ class BatchWorker(BaseWorker[BatchClaim]):
     def __post_init__(self) -> None:
         super().__post_init__()
         check_size("size", self.size)
-        self._alone = 0  # So many of the next claims ask for one item, because items are waiting to run alone.
-
-    def _next_count(self) -> int:
-        with self._counting:
-            count, self._alone = 1 if self._alone else self.size, max(self._alone - 1, 0)
-        return count
 
     def _new_claim(self, body: Object) -> BatchClaim:
-        return BatchClaim(self.client._session, self._next_count(), **body)
+        return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
 
     async def _work_through(self, claim: BatchClaim) -> None:
-        while claim.holds and not self._stopping:
-            holds = await self._isolate(claim)
+        while (holds := next_call(claim.holds)) and not self._stopping:
             with self._working_on(claim, holds):
                 await self._attempt(claim, tuple(AsyncLease(hold.grant, hold, self.client._run) for hold in holds))
-            claim.holds = claim.holds[len(holds) :]
-
-    async def _isolate(self, claim: BatchClaim) -> list[Hold]:
-        """Run an item alone after its first attempt, since it may be the one that ends every batch that has it.
-
-        The others are given back. If they waited here, they would share its crash or its time limit.
-        """
-        suspects = [hold for hold in claim.holds if hold.grant["attempt"] > 1]
-        if suspects and len(claim.holds) > 1:
-            others = [Ending.giving_back(hold) for hold in claim.holds if hold is not suspects[0]]
-            await self.client._run(finish_each(claim.session, others))
-            for other in others:
-                if not other.hold.ended:
-                    await self.client._run(other.hold.stop())
-            claim.holds = suspects[:1]
-            with self._counting:
-                self._alone += len(suspects) - 1
-        return list(claim.holds)
+            claim.holds = [hold for hold in claim.holds if hold not in holds]
+            # Items that were claimed along with the results would use up their time while a result waits for room.
+            if not claim.holds and self._chains(claim):
+                await self.client._run(claim.again())
 
     async def _attempt(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> None:
         fatal: BaseException | None = None
@@ -117,8 +106,17 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 fatal = error
         if fatal:
             self._stopped = True
-            with suppress(Error):  # The caller must get its own exception.
+            try:
                 await self._finish(claim, leases, outcomes, shared)
+            except Error as error:  # The caller must get its own exception.
+                keys = some(
+                    lease.key
+                    for lease, outcome in zip(leases, outcomes, strict=True)
+                    if not (lease._held.ended or isinstance(outcome, BaseException))
+                )
+                if keys:
+                    fatal.add_note(note := f"the results of {keys} may not be stored: {error}")
+                    log.warning("%s", note)
             raise fatal
         await self._finish(claim, leases, outcomes, shared)
 
@@ -132,26 +130,40 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                     park = self._is_last(lease) or (isinstance(outcome, Permanent) and not shared)
                     endings.append(Ending.of(hold, outcome, retry_after=self.retry_after, park=park))
-        parts = list(in_parts(endings))
-        for part in parts:
-            await self._send(claim, part, claims_next=part is parts[-1])
+        errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
+        for part in in_parts(endings):
+            try:
+                await self._send(claim, part)
+            except Error as error:
+                errors |= {ending.hold: error for ending in part}
         together = {ending.hold for ending in endings if ending.hold.ended == ending.how}
         self._report([item for item in items if item[0]._held in together and item[0]._held.ended == "failed"], shared)
+        rest = [item for item in items if item[0]._held not in together and item[0]._held not in errors]
+        errors |= await self._finish_one_by_one(rest, shared)
+        if errors:
+            raise next(iter(errors.values()))
+
+    async def _finish_one_by_one(self, items: Sequence[tuple[AsyncLease, Any]], shared: bool) -> dict[Hold, Error]:
+        """Results go first, because they cost the most to make again."""
+        errors: dict[Hold, Error] = {}
         lost: dict[str, LeaseLost] = {}
-        for lease, outcome in items:
-            if lease._held not in together:
-                try:
-                    await self._finish_alone(lease, outcome, shared)
-                except LeaseLost as error:
-                    lost[lease.key] = error
-                await self.client._run(lease._held.stop())
+        for lease, outcome in sorted(items, key=lambda item: isinstance(item[1], BaseException)):
+            try:
+                await self._finish_alone(lease, outcome, shared)
+            except LeaseLost as error:
+                lost[lease.key] = error
+            except Error as error:
+                errors[lease._held] = error
+                if isinstance(error, Unavailable) and self._stopping:
+                    break  # Each further item would hold up the stop for a whole timeout.
+            await self.client._run(lease._held.stop())
         if lost:
             log.warning("the worker gives up %s: %s", some(lost), lost[min(lost)].message)
+        return errors
 
-    async def _send(self, claim: BatchClaim, endings: Sequence[Ending], claims_next: bool) -> None:
+    async def _send(self, claim: BatchClaim, endings: Sequence[Ending]) -> None:
         """Keep trying while a lease lives, because giving up would throw finished work away."""
-        more = given(**claim.body) | {"count": self._next_count()} if claims_next and self._chains(claim) else {}
-        request, failures = finish_request(endings, more), 0
+        request, failures = finish_request(endings), 0
         while True:
             try:
                 return await self.client._run(claim.finish(endings, request))
