@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -276,6 +277,9 @@ func (l *Loop) disown(cmd *boardpb.Command, inUse func(grant) bool) {
 	defer l.win.finish(cmd.Seq)
 	for n := 0; ; n++ {
 		ans, err := l.settle(cmd)
+		if err == nil && ans.result.Code == boardpb.Code_CODE_UNAUTHENTICATED {
+			_, err = refusal(ans.result)
+		}
 		if err == nil {
 			l.check(ans.result)
 			l.giveBackAll(granted(cmd, ans.result), inUse)
@@ -285,7 +289,9 @@ func (l *Loop) disown(cmd *boardpb.Command, inUse func(grant) bool) {
 		if concurrent.Closed(l.ended) {
 			return
 		}
-		if CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE || l.c.rest(l.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
+		// With a new token, or once the node is less busy, this client's keepalives would hold the grant.
+		mayPass := !l.manual && !l.attached && (errors.Is(err, ErrUnauthenticated) || errors.Is(err, ErrLimitRequests))
+		if !mayPass && CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE || l.c.rest(l.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
 			return
 		}
 	}

@@ -131,6 +131,9 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		if v == answered && proposed == boardpb.Proposed_PROPOSED_UNKNOWN && hidesEarlierTries(req.apply.GetCommand(), ans.result) {
 			return answer{}, unanswered(proposed, err, "an answer was lost, and then: %s", ans.result.Message)
 		}
+		if v == refusedAll && proposed == boardpb.Proposed_PROPOSED_UNKNOWN { // that says nothing about the earlier tries
+			return answer{}, unanswered(proposed, err, "an answer was lost, and then: %v", err)
+		}
 		if v == answered || v == refusedAll {
 			ans.uncertain = proposed == boardpb.Proposed_PROPOSED_UNKNOWN
 			return ans, err

@@ -268,9 +268,6 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 	op.ProtoReflect().SetUnknown(*batch.encoded) // protobuf sends these bytes as they are
 	cmd := &boardpb.Command{IdempotencyKey: key, Op: &boardpb.Command_WorkBatch{WorkBatch: op}}
 	ans, err := b.submit(b.c.ctx, cmd)
-	if err != nil && ans.uncertain { // a refused session says nothing about the earlier tries
-		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, nil, "an answer was lost, and then: %v", err)
-	}
 	if !errors.Is(err, ErrUnknown) {
 		batch.ans, batch.err = ans, b.judgeBatch(ans, err, batch.steps)
 		close(batch.settled)

@@ -13,11 +13,11 @@ import (
 	"raftboard/transport/clustertest"
 )
 
-func TestTheGrantsOfAnUnansweredSharedBatchGoBackOnceTheTokenIsReplaced(t *testing.T) {
+func TestTheGrantsOfUnansweredClaimsGoBackOnceTheTokenIsReplaced(t *testing.T) {
 	for _, silence := range []time.Duration{3 * time.Second, 15 * time.Second} { // within the batch's first call, and beyond it
 		t.Run(silence.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				const calls, alone = 8, 4 // the first calls do not share a commit
+				const calls = 8 // four go alone, and the others share a commit
 				g, ctx := guardedCluster(t), t.Context()
 				id, first := g.token(workerNamed("w1"), 0)
 				var token atomic.Pointer[string]
@@ -36,12 +36,10 @@ func TestTheGrantsOfAnUnansweredSharedBatchGoBackOnceTheTokenIsReplaced(t *testi
 				}
 				var claims sync.WaitGroup
 				began := time.Now()
-				for i, loop := range loops {
+				for _, loop := range loops {
 					claims.Go(func() {
 						_, _, err := loop.ClaimNext(ctx, "claims/*", client.ClaimOptions{Duration: time.Hour, Timeout: 2 * time.Minute})
-						if i >= alone {
-							wantError(t, "claim", err, client.ErrUnknown)
-						}
+						wantError(t, "claim", err, client.ErrUnknown)
 					})
 					time.Sleep(time.Microsecond)
 				}
@@ -49,7 +47,7 @@ func TestTheGrantsOfAnUnansweredSharedBatchGoBackOnceTheTokenIsReplaced(t *testi
 				wantError(t, "revoke", g.operator.RevokeCredential(ctx, id), nil)
 				time.Sleep(time.Second)
 				for _, m := range g.Members {
-					g.Net.Break(m.Host, "w1")
+					g.Net.Break(m.Host, clustertest.Others)
 					g.Net.SetCut(m.Host, "w1", false)
 				}
 				if claims.Wait(); time.Since(began) > time.Minute {
@@ -59,7 +57,7 @@ func TestTheGrantsOfAnUnansweredSharedBatchGoBackOnceTheTokenIsReplaced(t *testi
 				_, second := g.token(workerNamed("w1"), 0)
 				token.Store(&second)
 				time.Sleep(10 * time.Second)
-				for i := alone; i < calls; i++ {
+				for i := range calls {
 					got, _, err := b.Get(ctx, fmt.Sprint("claims/", i), client.ReadOptions{})
 					if l := got.GetLease(); err != nil || l.Status() != boardpb.ItemStatus_ITEM_STATUS_READY || l.GetGeneration() != 1 {
 						t.Errorf("after a silence of %v, item %d is %v at generation %d: %v", silence, i, l.Status(), l.GetGeneration(), err)
