@@ -24,6 +24,7 @@ type Answer struct {
 	Err        error // if set, there is no result
 	Park       bool
 	RetryAfter time.Duration // above 0, the item is postponed
+	Ignored    string        // a warning about a field of its line that is not stored; only one answer of a batch has it
 }
 
 const (
@@ -104,9 +105,10 @@ func (a *answers) endLine() {
 		a.reject(item, flaw, line)
 	case item.Answer == nil:
 		item.Answer, item.line = answer, a.number
-		a.warnOfUnknown(fields)
+		a.warnOfUnknown(answer, fields)
 	case item.line > 0 && !answer.equals(item.Answer):
-		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number)}
+		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number),
+			Ignored: item.Ignored}
 		item.line = 0
 	}
 }
@@ -127,14 +129,14 @@ func (a *answers) reject(item *answered, flaw string, line []byte) {
 }
 
 // warnOfUnknown points out, once for a batch, that a field is not stored. A filter may pass on the fields of its input.
-func (a *answers) warnOfUnknown(fields map[string]json.RawMessage) {
+func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessage) {
 	for name := range fields {
 		switch name {
 		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result":
 		default:
 			if !a.warned {
 				a.warned = true
-				_, _ = fmt.Fprintf(a.log, "warning: the field %.40q in line %d of the output is ignored; put it inside \"result\" to store it\n", name, a.number)
+				answer.Ignored = fmt.Sprintf(`warning: the field %.40q in line %d of the output is ignored; put it inside "result" to store it`, name, a.number)
 			}
 		}
 	}
@@ -195,6 +197,7 @@ func answerOf(fields map[string]json.RawMessage) (_ *Answer, flaw string) {
 		return s
 	}
 	answer, result := &Answer{Park: given("park")}, fields["result"]
+	hasResult := result != nil && string(result) != "null"
 	if delay := text("retry_after"); delay != "" {
 		if _, err := strconv.ParseFloat(delay, 64); err == nil { // seconds, as in the header Retry-After
 			delay += "s"
@@ -204,7 +207,7 @@ func answerOf(fields map[string]json.RawMessage) (_ *Answer, flaw string) {
 			return nil, `has a "retry_after" that is neither seconds nor a duration such as "30s"`
 		}
 		// A zero beside a result is a field that was not set.
-		if d > 0 || result == nil || string(result) == "null" {
+		if d > 0 || !hasResult {
 			answer.RetryAfter = max(d, time.Millisecond)
 		}
 	}
@@ -214,7 +217,9 @@ func answerOf(fields map[string]json.RawMessage) (_ *Answer, flaw string) {
 		return nil, `has a "park" that is neither true nor false`
 	case answer.Park && answer.RetryAfter > time.Millisecond:
 		return nil, `has both "park" and "retry_after", which exclude each other`
-	case reason != "" || answer.Park || answer.RetryAfter > 0 || given("error") && (result == nil || string(result) == "null"):
+	case hasResult && reason == "" && (answer.Park || answer.RetryAfter > 0): // obeying it would drop the result, perhaps for ever
+		return nil, `has a "result" beside "park" or "retry_after"; print those only with an "error"`
+	case reason != "" || answer.Park || answer.RetryAfter > 0 || given("error") && !hasResult:
 		answer.Err = errors.New(cmp.Or(reason, "the command gave no reason"))
 	case result == nil:
 		return nil, `has neither "result" nor "error"`

@@ -33,7 +33,7 @@ func readAnswers(t *testing.T, stdout string, ended error) (a, b, logged string)
 			return string(answer.Result)
 		}
 	}
-	return word("a"), word("b"), logged
+	return word("a"), word("b"), logged + all["a"].Ignored
 }
 
 func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
@@ -57,6 +57,8 @@ func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
 		{`{"key":"a","retry_after":"soon"}`, flawed + `has a "retry_after" that`, "soon"},
 		{`{"key":"a","park":"no"}`, flawed + `has a "park" that`, "no"},
 		{`{"key":"a","park":true,"retry_after":5}`, flawed + "has both", "both"},
+		{`{"key":"a","result":1,"error":null,"retry_after":30}`, flawed + `has a "result" beside`, "30"},
+		{`{"key":"a","result":1,"park":true}`, flawed + `has a "result" beside`, "park"},
 		{`{"key":"a","reslt":1}`, flawed + "has neither", "reslt"},
 		{`{"key":"a","msg":"started"}` + "\n" + `{"key":"a","result":1}`, "1", "started"},
 		{`{"key":"a","result":1}` + "\n" + `{"key":"a","result":1}`, "1", ""},

@@ -90,6 +90,9 @@ func (w *workRun) workOnBatch(leases []*client.Lease) (results []client.ItemResu
 	failure = w.blame(failure)
 	for _, lease := range given {
 		answer, answered := answers[lease.Key()]
+		if answer.Ignored != "" {
+			w.display.sayLost(prefix + answer.Ignored)
+		}
 		err := failure
 		switch {
 		case answer.Park:

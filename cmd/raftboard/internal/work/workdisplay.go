@@ -48,6 +48,17 @@ func (d *workDisplay) say(message string) {
 	d.draw(render.Safe(message)+"\n", d.status)
 }
 
+// sayLost is say for a notice of lost data, which --quiet does not hide.
+func (d *workDisplay) sayLost(message string) {
+	if !d.a.g.Quiet {
+		d.say(message)
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, _ = fmt.Fprintln(d.a.console.Stderr, render.Safe(message))
+}
+
 // draw replaces the status line with some lines and a new status line.
 func (d *workDisplay) draw(lines, status string) {
 	if d.a.g.Quiet {
