@@ -59,6 +59,7 @@ func (e *encoder) str(s string) {
 }
 
 func (e *encoder) bytes(s []byte) { e.u64(uint64(len(s))); e.b = append(e.b, s...) }
+
 //go:noinline
 func (e *encoder) strs(ss []string) {
 	e.u64(uint64(len(ss)))
