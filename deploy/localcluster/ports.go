@@ -22,6 +22,13 @@ func FreePorts(n int) ([]int, error) {
 	return ports, err
 }
 
+// ReservePorts is FreePorts for clusters that run side by side: neither function gives these ports out again
+// until release is called. After an error, release does nothing.
+func ReservePorts(n int) (ports []int, release func(), err error) {
+	ports, reserved, err := reservePorts(n)
+	return ports, reserved.release, err
+}
+
 // reservation holds the UDP ports with the same numbers. That keeps other clusters on this machine
 // away from the TCP ports of a node that has not started yet, or is down.
 type reservation []net.PacketConn

@@ -73,7 +73,8 @@ type cluster struct {
 func startCluster(t *testing.T, size int, binary string, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, dir: t.TempDir(), flags: flags}
-	ports, err := localcluster.FreePorts(2 * size)
+	ports, releasePorts, err := localcluster.ReservePorts(2 * size)
+	t.Cleanup(releasePorts)
 	must(t, err)
 	for i := range size {
 		n := &localcluster.Node{Name: fmt.Sprint("n", i), GRPC: fmt.Sprint("127.0.0.1:", ports[2*i]), Raft: fmt.Sprint("127.0.0.1:", ports[2*i+1])}

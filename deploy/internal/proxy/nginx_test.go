@@ -83,7 +83,8 @@ func (n *nginx) url() string { return n.origin + n.prefix }
 func (s *site) example(t *testing.T, edits ...string) *nginx {
 	text, err := os.ReadFile("../../nginx/raftboard.conf")
 	check(t, err)
-	ports, err := localcluster.FreePorts(1)
+	ports, releasePorts, err := localcluster.ReservePorts(1)
+	t.Cleanup(releasePorts)
 	check(t, err)
 	edits = append(edits, "board.example.com", "localhost", "listen 443", fmt.Sprint("listen 127.0.0.1:", ports[0]),
 		"/etc/nginx/raftboard/public.crt", s.public.Cert, "/etc/nginx/raftboard/public.key", s.public.Key, "/etc/nginx/raftboard/ca.crt", s.CACert)
@@ -97,7 +98,8 @@ func (s *site) example(t *testing.T, edits ...string) *nginx {
 
 // plain runs nginx with its defaults, except that their 60 seconds are two.
 func (s *site) plain(t *testing.T) *nginx {
-	ports, err := localcluster.FreePorts(2)
+	ports, releasePorts, err := localcluster.ReservePorts(2)
+	t.Cleanup(releasePorts)
 	check(t, err)
 	n := &nginx{site: s, origin: fmt.Sprint("http://localhost:", ports[0]), prefix: "/board", grpc: fmt.Sprint("localhost:", ports[1])}
 	n.run(t, fmt.Sprintf(`

@@ -47,7 +47,8 @@ func startNode(t *testing.T, variable string) *node {
 	if os.Getenv(variable) == "" {
 		t.Fatal("this test needs the binary of a release: run tools/compat.sh faces")
 	}
-	ports, err := localcluster.FreePorts(3)
+	ports, releasePorts, err := localcluster.ReservePorts(3)
+	t.Cleanup(releasePorts)
 	must(t, err)
 	addr := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	p, err := localcluster.Spawn(os.Getenv(variable), t.TempDir(), "n", "demo-node", "--node-name=n", "--data-dir=n", "--bootstrap-expect=1",
