@@ -200,7 +200,7 @@ var serverBugs = []struct {
 			b.t.Fatal(err)
 		}
 		b.Isolate(old)
-		ctx, cancel := context.WithTimeout(b.ctx, 500*time.Millisecond) // before another node could be asked
+		ctx, cancel := context.WithTimeout(b.ctx, 200*time.Millisecond) // before another node can lead
 		defer cancel()
 		_, err = l.Append(ctx, "facts/x", []byte("1"), client.AppendOptions{})
 		return errors.Is(err, client.ErrNotDone)
