@@ -81,7 +81,7 @@ def _stuck(pattern: str, queue: Queue) -> Stuck:
     }
     causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
     hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
-    message = f"{pattern} has {queue.counts['parked']} parked items, and {queue.stuck} that are blocked until you act"
+    message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
     return Stuck.make("stuck", message, hint, **queue.json)
 
 
