@@ -182,6 +182,24 @@ func TestClaimBatchWaitsForItsFirstItemOnly(t *testing.T) {
 	})
 }
 
+func TestClaimBatchKeepsRetriedItemsApartOnRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b.postMany(3, 8)
+		loop := b.loop()
+		for _, lease := range b.claimBatch(t.Context(), loop, 3, 3) {
+			if _, err := lease.Fail(t.Context(), "out of memory", time.Second); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Minute)
+		if leases, _, err := loop.ClaimBatch(t.Context(), "jobs/*", 3, client.ClaimOptions{RetriesAlone: true}); len(leases) != 1 {
+			t.Errorf("got %d items and %v, want one item", len(leases), err)
+		}
+		b.claimBatch(t.Context(), loop, 3, 2)
+	})
+}
+
 func TestTheGrantsOfAnUnansweredBatchAreGivenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))

@@ -25,6 +25,9 @@ type ClaimOptions struct {
 	// TimeLimit fails the attempt this long after the grant, however often the lease is renewed. The lease's context
 	// then ends with ErrTimeLimit. 0 is no limit. Below feature level 3, a claim with a limit returns ErrNotActive.
 	TimeLimit time.Duration
+	// RetriesAlone makes ClaimBatch end before an item that is past its first attempt, or after it if it comes first.
+	// Where each item takes a commit of its own, as below feature level 3, the batch always ends after that item.
+	RetriesAlone bool
 }
 
 // Claim asks for the lease of a key. Granted, it returns a *Lease that is kept alive;

@@ -18,7 +18,7 @@ func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts Claim
 	if err := checkBatchSize(n); err != nil {
 		return nil, nil, err
 	}
-	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n})
+	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n, retriesAlone: opts.RetriesAlone})
 }
 
 // claimBatch is the claim of a worker. Only the last of its items can be a retried one, and that has others before

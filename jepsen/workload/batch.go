@@ -31,7 +31,8 @@ func (p *process) severalItems(ctx, work context.Context) bool {
 	var leases []*client.Lease
 	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimBatch, Args: history.Args{Pattern: p.claimPattern()}}
 	err := p.env.callForLeases(work, op, func(ctx context.Context) (granted []string, res *boardpb.Result, err error) {
-		leases, res, err = p.loop.ClaimBatch(ctx, op.Args.Pattern, batchSize, client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)})
+		opts := client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice), RetriesAlone: p.next%2 == 0}
+		leases, res, err = p.loop.ClaimBatch(ctx, op.Args.Pattern, batchSize, opts)
 		for _, lease := range leases {
 			granted = append(granted, history.LeaseName(lease.Key(), lease.Generation()))
 		}

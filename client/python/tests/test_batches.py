@@ -71,6 +71,16 @@ def test_a_batch_has_an_answer_for_each_item(board, relay):
     assert ended[0] == "failed" and "failed" not in ended[1:]
 
 
+def test_a_claim_keeps_retried_items_apart_on_request(board):
+    post(board, 3)
+    with board.claim_batch("claims/*", 3) as leases:
+        for lease in leases:
+            lease.fail("out of memory", retry_after=0)
+    with board.claim_batch("claims/*", 3, retries_alone=True) as alone, board.claim_batch("claims/*", 3) as rest:
+        assert [lease.attempt for lease in alone] == [2]
+        assert [lease.attempt for lease in rest] == [2, 2]
+
+
 def test_a_result_that_is_not_json_does_not_cost_the_other_results(board):
     post(board, 4)
     with pytest.raises(TypeError) as raised, board.claim_batch("claims/*", 4) as leases:

@@ -33,17 +33,17 @@ type nextBatch struct {
 	TTL      *int64 `json:"ttl_ms" doc:"How long each lease lives after each renewal. The default is the namespace's."`
 	Attempts uint32 `json:"max_attempts" doc:"Park an item if this attempt has this number or a higher one, and ends without a completion or a refund."`
 	Limit    int64  `json:"time_limit_ms" doc:"Each attempt fails this long after the grant, even if you renew the lease."`
+	Alone    bool   `json:"retries_alone" doc:"End the batch before an item that is past its first attempt, or after it if it comes first."`
 }
 
 func (in nextBatch) request() lease.Request {
-	return lease.Request{Next: in.Next, TTLMs: in.TTL, MaxAttempts: in.Attempts, TimeLimitMs: in.Limit}
+	return lease.Request{Next: in.Next, TTLMs: in.TTL, MaxAttempts: in.Attempts, TimeLimitMs: in.Limit, RetriesAlone: in.Alone}
 }
 
 func claimBatch(q *request, in *struct {
 	inLoop
 	nextBatch
 	Wait     int64  `json:"wait_ms" doc:"How long to wait in line for the first item, at most 600000."`
-	Alone    bool   `json:"retries_alone" doc:"End the batch before an item that is past its first attempt, or after it if it comes first."`
 	BodyLoop string `json:"loop" doc:"The same as the parameter. A batch without a loop or agent name gets a loop of its own."`
 }) (jsonform.Object, error) {
 	who, err := q.claimant(in.inLoop, in.BodyLoop)
@@ -56,7 +56,7 @@ func claimBatch(q *request, in *struct {
 		return nil, badRequest("count", "add the most items that you can work on at once", "the field count is missing")
 	}
 	req := in.request()
-	req.WaitMs, req.RetriesAlone = in.Wait, in.Alone
+	req.WaitMs = in.Wait
 	got, err := q.loops.ClaimBatch(q.ctx, who, req, *in.Count)
 	switch {
 	case err != nil:
@@ -82,7 +82,7 @@ func finishBatch(q *request, in *struct {
 	nextBatch
 }) (jsonform.Object, error) {
 	if in.Next == "" && in.nextBatch != (nextBatch{}) {
-		return nil, badRequest("next", "name a pattern in next", "count, ttl_ms, max_attempts and time_limit_ms are for the claim of the next items")
+		return nil, badRequest("next", "name a pattern in next", "count, ttl_ms, max_attempts, time_limit_ms and retries_alone are for the claim of the next items")
 	}
 	endings, handles := make([]lease.Ending, len(in.Items)), make([]lease.Handle, len(in.Items))
 	for i, item := range in.Items {

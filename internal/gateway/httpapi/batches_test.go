@@ -100,6 +100,19 @@ func TestARetriedItemComesAloneAlsoAfterAWait(t *testing.T) {
 	})
 }
 
+func TestAFinishClaimsARetriedItemAloneOnRequest(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		const failed = `"fail":{"retry_after_ms":1000}`
+		c.postNumbered(0, 4)
+		first := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`)
+		c.call(200, "POST /claims/finish", `{`+c.call(200, "POST /claims/batch", `{"next":"claims/*","count":3}`).endings(failed, failed, failed)+`}`)
+		time.Sleep(3 * time.Second)
+		alone := c.call(200, "POST /claims/finish", `{"next":"claims/*","count":3,"retries_alone":true,`+first.endings(completed)+`}`).
+			want(`{"claims":[{"attempt":2}],"no_more":{"field":"runs_alone"}}`)
+		c.call(200, "POST /claims/finish", `{"next":"claims/*","count":3,`+alone.endings(completed)+`}`).want(`{"claims":[{"attempt":2},{"attempt":2}]}`)
+	})
+}
+
 func TestOneCallRenewsABatch(t *testing.T) {
 	run(t, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 3)

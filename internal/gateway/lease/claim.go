@@ -34,7 +34,7 @@ type Request struct {
 	MaxAttempts uint32 // 0: no limit
 	TimeLimitMs int64  // 0: no limit
 
-	RetriesAlone bool // of ClaimBatch: an item past its first attempt comes without others
+	RetriesAlone bool // of a batch: an item past its first attempt comes without others
 }
 
 func (r Request) check() error {

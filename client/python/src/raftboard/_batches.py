@@ -26,10 +26,12 @@ class BatchCalls(QueueCalls):
         wait: float = 0,
         max_attempts: int | None = None,
         time_limit: float | None = None,
+        retries_alone: bool = False,
     ) -> AsyncIterator[list[AsyncLease]]:
         """Like `claim(next=pattern)`, for up to `size` items in one commit. The list is empty if none was ready.
 
         `wait` waits for the first item only. End the leases with `finish_batch`, or one by one.
+        With `retries_alone`, an item that is past its first attempt comes without others, from feature level 3 on.
         """
         check_size("size", size)
         claim = BatchClaim(
@@ -39,6 +41,7 @@ class BatchCalls(QueueCalls):
             ttl_ms=millis(ttl),
             max_attempts=max_attempts or None,
             time_limit_ms=millis(time_limit) or None,
+            retries_alone=retries_alone or None,
         )
         async with claim.scope(self._run):
             yield await self._acquire(claim, wait)
