@@ -67,6 +67,21 @@ func batchAnswer(op *history.Op, records []*history.Applied) (found []Finding) {
 	return found
 }
 
+// endsBatchForRetry tells that a step had a reason to claim nothing: it asked to keep retried items apart, and its
+// batch has one or could get one next. The model ignores refunds, so any item that was granted before may be retried.
+func (q *queueModel) endsBatchForRetry(r *history.Applied) bool {
+	if r.Result.Field != boardpb.FieldRunsAlone || r.Batch == nil || !r.Batch.Command.GetWorkBatch().Steps[r.Step].Joins {
+		return false
+	}
+	return slices.ContainsFunc(r.Batch.Steps()[:r.Step], func(step history.Applied) bool {
+		it := q.byKey[step.Result.Key]
+		return step.Command.GetClaimNext() != nil && it != nil && it.grants > 1
+	}) || slices.ContainsFunc(q.items, func(it *queuedItem) bool {
+		// Delays do not count here, because an election may or may not have extended them.
+		return it.grants > 0 && !q.held[it.key] && !it.parked && !it.cancelled && matchesAny(it.key, r.Command.GetClaimNext().GetPattern())
+	})
+}
+
 // leftToExpire lists the leases of which a finish_batch does not know that it has completed them.
 func leftToExpire(op *history.Op) (leases []leaseName) {
 	for _, part := range op.Args.Parts {

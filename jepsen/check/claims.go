@@ -30,6 +30,7 @@ type queuedItem struct {
 	needs, after      []string
 	assignee          string
 	delayedUntil      int64 // 0 once the delay is certainly over
+	grants            int
 	parked, cancelled bool
 	wasReady          bool // it is a last step, and was ready before a further item was posted
 }
@@ -140,6 +141,7 @@ func (q *queueModel) follow(r *history.Applied, taken selected) {
 	case r.Result.Replayed:
 	case r.OK():
 		q.apply(r, taken)
+	case q.endsBatchForRetry(r):
 	case beginsToWait(r):
 		q.waiting[c.Loop] = r
 		q.checkNothing(r, r.T)
@@ -193,6 +195,7 @@ func (q *queueModel) apply(r *history.Applied, taken selected) {
 			q.checkGrant(r, it)
 			q.checkSteered(r, it)
 			q.held[it.key] = true
+			it.grants++
 		}
 	case *boardpb.Command_Fail:
 		if it := q.byKey[o.Fail.Key]; it != nil && !it.parked {

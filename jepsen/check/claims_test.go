@@ -42,6 +42,16 @@ func (b *traceOf) getsNothing() *traceOf {
 	return b.claimGPU(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT})
 }
 
+// getsAlone answers a batch of two claims with one item, and ends the batch there.
+func (b *traceOf) getsAlone(key string, joins bool) *traceOf {
+	next := &boardpb.WorkStep_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: gpuItems}}
+	batch := &boardpb.WorkBatch{Steps: []*boardpb.WorkStep{{Op: next}, {Op: next, Joins: joins}}}
+	grant := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: b.index, DurationMs: 1000}
+	b.do("a", 0, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: batch}},
+		&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Results: []*boardpb.Result{grant, boardpb.RunsAlone(gpuItems)}})
+	return b
+}
+
 func (b *traceOf) finishes(key string) *traceOf { return b.complete("a", 0, key, 1, "1", ok(0, 1)) }
 
 func (b *traceOf) postpones(key string, ms int64) *traceOf {
@@ -61,6 +71,7 @@ func (b *traceOf) backlog(n int) *traceOf {
 func TestTheClaimsCheckerJudgesHandWrittenHistories(t *testing.T) {
 	posted := func() *traceOf { return queueTrace().backlog(2).post(1, gpu1, 2) }
 	parked := func() *traceOf { return posted().gets(gpu1).postpones(gpu1, 0).gets(gpu1).postpones(gpu1, 500) }
+	retried := func() *traceOf { return posted().post(2, gpu2, 3).gets(gpu1).postpones(gpu1, 0) }
 	unparked := parked()
 	unparked.do("", 0, &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: gpu1}}}, ok(0, 0))
 	refunded := posted().gets(gpu1).postpones(gpu1, 0).gets(gpu1)
@@ -83,6 +94,10 @@ func TestTheClaimsCheckerJudgesHandWrittenHistories(t *testing.T) {
 		{"nothing while the item is parked", "", parked().at(30_000).getsNothing()},
 		{"nothing after the item was unparked", "Q8", unparked.getsNothing()},
 		{"nothing after the last attempt was refunded", "Q8", refunded.getsNothing()},
+		{"a batch ends after a retried item", "", retried().getsAlone(gpu1, true)},
+		{"a batch ends before a retried item", "", retried().getsAlone(gpu2, true)},
+		{"a batch ends there unasked", "Q8", retried().getsAlone(gpu1, false)},
+		{"a batch ends although no item is retried", "Q8", posted().post(2, gpu2, 3).getsAlone(gpu1, true)},
 		{"a dependent waits for its prerequisite", "", posted().enqueue(dependent).gets(gpu1).getsNothing().finishes(gpu1).gets(gpu2)},
 		{"a dependent stays blocked", "Q8", posted().enqueue(dependent).gets(gpu1).finishes(gpu1).getsNothing()},
 		{"granted while the prerequisite is held", "Q9", posted().enqueue(dependent).gets(gpu1).gets(gpu2)},
