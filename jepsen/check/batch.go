@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
@@ -67,10 +68,25 @@ func batchAnswer(op *history.Op, records []*history.Applied) (found []Finding) {
 	return found
 }
 
+func joins(r *history.Applied) bool {
+	return r.Batch != nil && r.Batch.Command.GetWorkBatch().Steps[r.Step].Joins
+}
+
+// checkJoined judges a grant to a step that asked to keep retried items apart.
+func (q *queueModel) checkJoined(r *history.Applied) {
+	for _, step := range r.Batch.Steps()[:r.Step+1] {
+		res := step.Result
+		if step.Command.GetClaimNext() != nil && step.OK() && cmp.Or(res.Attempt, boardpb.AttemptByHistory(res.Previous, res.Attempts)) > 1 {
+			q.report(r, violation("Q10", "%s is retried, and shares a batch that asked to keep such items apart", res.Key))
+			return
+		}
+	}
+}
+
 // endsBatchForRetry tells that a step had a reason to claim nothing: it asked to keep retried items apart, and its
 // batch has one or could get one next. The model ignores refunds, so any item that was granted before may be retried.
 func (q *queueModel) endsBatchForRetry(r *history.Applied) bool {
-	if r.Result.Field != boardpb.FieldRunsAlone || r.Batch == nil || !r.Batch.Command.GetWorkBatch().Steps[r.Step].Joins {
+	if r.Result.Field != boardpb.FieldRunsAlone || !joins(r) {
 		return false
 	}
 	return slices.ContainsFunc(r.Batch.Steps()[:r.Step], func(step history.Applied) bool {

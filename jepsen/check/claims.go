@@ -309,6 +309,9 @@ func (q *queueModel) checkGrant(r *history.Applied, granted *queuedItem) {
 	if !matchesAny(granted.key, next.Pattern) {
 		q.report(r, violation("Q10", "a claim of %s got %s, which does not match", next.Pattern, granted.key))
 	}
+	if joins(r) {
+		q.checkJoined(r)
+	}
 	ahead := 0
 	for _, it := range q.items {
 		switch {

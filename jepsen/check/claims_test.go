@@ -35,7 +35,7 @@ func (b *traceOf) claimGPU(r *boardpb.Result) *traceOf {
 
 // gets answers a claim of gpuItems with a lease of one second.
 func (b *traceOf) gets(key string) *traceOf {
-	return b.claimGPU(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: b.index, DurationMs: 1000})
+	return b.claimGPU(b.grantOf(key, 0))
 }
 
 func (b *traceOf) getsNothing() *traceOf {
@@ -44,11 +44,22 @@ func (b *traceOf) getsNothing() *traceOf {
 
 // getsAlone answers a batch of two claims with one item, and ends the batch there.
 func (b *traceOf) getsAlone(key string, joins bool) *traceOf {
+	return b.claimsTwo(joins, b.grantOf(key, 0), boardpb.RunsAlone(gpuItems))
+}
+
+func (b *traceOf) getsBoth(firstAttempt, secondAttempt uint32) *traceOf {
+	return b.claimsTwo(true, b.grantOf(gpu1, firstAttempt), b.grantOf(gpu2, secondAttempt))
+}
+
+func (b *traceOf) grantOf(key string, attempt uint32) *boardpb.Result {
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: b.index, DurationMs: 1000, Attempt: attempt}
+}
+
+func (b *traceOf) claimsTwo(joins bool, answers ...*boardpb.Result) *traceOf {
 	next := &boardpb.WorkStep_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: gpuItems}}
 	batch := &boardpb.WorkBatch{Steps: []*boardpb.WorkStep{{Op: next}, {Op: next, Joins: joins}}}
-	grant := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: b.index, DurationMs: 1000}
 	b.do("a", 0, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: batch}},
-		&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Results: []*boardpb.Result{grant, boardpb.RunsAlone(gpuItems)}})
+		&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Results: answers})
 	return b
 }
 
@@ -96,6 +107,9 @@ func TestTheClaimsCheckerJudgesHandWrittenHistories(t *testing.T) {
 		{"nothing after the last attempt was refunded", "Q8", refunded.getsNothing()},
 		{"a batch ends after a retried item", "", retried().getsAlone(gpu1, true)},
 		{"a batch ends before a retried item", "", retried().getsAlone(gpu2, true)},
+		{"two first attempts share a batch", "", retried().getsBoth(1, 1)},
+		{"an item joins a retried one", "Q10", retried().getsBoth(2, 1)},
+		{"a retried item joins another", "Q10", retried().getsBoth(1, 2)},
 		{"a batch ends there unasked", "Q8", retried().getsAlone(gpu1, false)},
 		{"a batch ends although no item is retried", "Q8", posted().post(2, gpu2, 3).getsAlone(gpu1, true)},
 		{"a dependent waits for its prerequisite", "", posted().enqueue(dependent).gets(gpu1).getsNothing().finishes(gpu1).gets(gpu2)},

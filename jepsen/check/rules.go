@@ -61,7 +61,7 @@ func boardRules() []Rule {
 		{"Q7", "an item is parked after its last attempt, told once, and granted again only when it was unparked or retried"},
 		{"Q8", "a claim finds nothing, or goes on waiting, only if no matching item is claimable"},
 		{"Q9", "no item is granted before its prerequisites are done and its delay is over"},
-		{"Q10", "a claim by pattern gets a matching item, and no claimable match is more urgent"},
+		{"Q10", "a claim by pattern gets a matching item, no claimable match is more urgent, and a retried item comes alone on request"},
 		{"Q11", "a cancelled item gets no result and no grant, and of a cancel and a completion exactly one wins"},
 		{"Q12", "no grant makes more items run than a limit allows, and none is made while a queue is paused"},
 		{"Q13", "no window of board time holds more grants than a rate allows, whoever leads"},
