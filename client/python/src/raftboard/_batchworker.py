@@ -64,8 +64,8 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
 def next_call(holds: Sequence[Hold]) -> list[Hold]:
     """Choose the items on their first attempt, or else one other, since that may end every batch that has it.
 
-    Below feature level 3 a claim can bring both kinds. The retried ones then wait here, because giving them back
-    would send them to the end of the queue.
+    Below feature level 3 a claim can end with a retried item. That one then waits here, because giving it back
+    would send it to the end of the queue.
     """
     living = [hold for hold in holds if not hold.loss()]
     return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
@@ -106,19 +106,21 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 fatal = error
         if fatal:
             self._stopped = True
-            try:
-                await self._finish(claim, leases, outcomes, shared)
-            except Error as error:  # The caller must get its own exception.
-                keys = some(
-                    lease.key
-                    for lease, outcome in zip(leases, outcomes, strict=True)
-                    if not (lease._held.ended or isinstance(outcome, BaseException))
-                )
-                if keys:
-                    fatal.add_note(note := f"the results of {keys} may not be stored: {error}")
-                    log.warning("%s", note)
+        try:
+            await self._finish(claim, leases, outcomes, shared)
+        except Error as error:
+            keys = some(
+                lease.key
+                for lease, outcome in zip(leases, outcomes, strict=True)
+                if not (lease._held.ended or isinstance(outcome, BaseException))
+            )
+            if keys:
+                (fatal or error).add_note(note := f"the results of {keys} may not be stored: {error}")
+                log.warning("%s", note)
+            if not fatal:  # Otherwise the caller must get its own exception.
+                raise
+        if fatal:
             raise fatal
-        await self._finish(claim, leases, outcomes, shared)
 
     async def _finish(self, claim: BatchClaim, leases: Sequence[AsyncLease], outcomes: list[Any], shared: bool) -> None:
         """Send what can go together. The rest, and what the board refuses, is treated as the single worker does."""
@@ -136,6 +138,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 await self._send(claim, part)
             except Error as error:
                 errors |= {ending.hold: error for ending in part}
+                if isinstance(error, Unavailable) and self._stopping:
+                    errors |= {ending.hold: error for ending in endings if not ending.hold.ended}
+                    break  # Each further part would hold up the stop for a whole timeout.
         together = {ending.hold for ending in endings if ending.hold.ended == ending.how}
         self._report([item for item in items if item[0]._held in together and item[0]._held.ended == "failed"], shared)
         rest = [item for item in items if item[0]._held not in together and item[0]._held not in errors]
