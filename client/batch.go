@@ -54,6 +54,7 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 		return b.submitKeyed(ctx, cmd)
 	}
 	ans, err := b.sendSteps(keys.next(ctx), steps, send)
+	metRetry := false
 	for i, step := range steps {
 		switch {
 		case err == nil:
@@ -62,7 +63,9 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 			results = append(results, resultOf(err))
 		case i > 0 && unsent(results[i-1]) != nil:
 			return results
-		case i > 0 && step.GetClaimNext() != nil && results[i-1].Outcome != boardpb.Outcome_OUTCOME_OK && proto.Equal(step, steps[i-1]):
+		case metRetry && step.GetJoins() && step.GetClaimNext() != nil:
+			results = append(results, boardpb.RunsAlone(step.GetClaimNext().Pattern))
+		case i > 0 && results[i-1].Outcome != boardpb.Outcome_OUTCOME_OK && sameClaim(step, steps[i-1]):
 			same := proto.CloneOf(results[i-1]) // a poll of an empty queue must not cost a commit for each claim
 			same.Ended = nil
 			results = append(results, same)
@@ -72,12 +75,19 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 				one.result = resultOf(err)
 			}
 			results = append(results, one.result)
+			if step.GetClaimNext() != nil && one.result.Outcome == boardpb.Outcome_OUTCOME_OK && AttemptOf(one.result) > 1 {
+				metRetry = true
+			}
 		}
 	}
 	if err == nil {
 		results[0].Ended = append(results[0].Ended, ans.result.Ended...)
 	}
 	return results
+}
+
+func sameClaim(a, b *boardpb.WorkStep) bool {
+	return a.GetClaimNext() != nil && a.GetLoop() == b.GetLoop() && proto.Equal(a.GetClaimNext(), b.GetClaimNext())
 }
 
 // unsent returns the answer for the steps behind one that was answered with res, or nil if they can be sent.
@@ -118,10 +128,19 @@ func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	size := 0
 	for n, step := range steps {
 		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxStepsBytes {
-			return steps[:n]
+			return steps[:cutBeforeJoined(steps, n)]
 		}
 	}
 	return steps
+}
+
+// cutBeforeJoined moves a cut to the start of the claims that it would part, because Joins holds within one command only.
+func cutBeforeJoined(steps []*boardpb.WorkStep, cut int) int {
+	start := cut
+	for start > 0 && steps[start].GetJoins() {
+		start--
+	}
+	return cmp.Or(start, cut)
 }
 
 // errOneByOne says that a batch did nothing, and that each step has to be sent as a command of its own.

@@ -179,10 +179,8 @@ def test_a_retried_item_runs_alone_and_nothing_is_given_back(binary, tmp_path, l
         assert board.work_batch("claims/*", job, size=8, until_empty=True) == WorkSummary(done=6)
         grants, waiting = zip(*(board.get(f"claims/{n}").value for n in range(6)), strict=True)
     assert grants == (1, 1, 2, 2, 1, 1)
-    if level == 3:
-        assert calls == [[0, 1], [2], [3], [4, 5]] and not any(waiting)
-    else:
-        assert calls == [[0, 1, 4, 5], [2], [3]]
+    assert calls == [[0, 1], [2], [3], [4, 5]]
+    assert max(waiting) == (0 if level == 3 else 1)
 
 
 def test_a_full_board_takes_the_results_that_fit_and_no_more_is_claimed(board, configure):
@@ -222,6 +220,20 @@ def test_a_worker_that_stops_in_an_outage_names_the_results_that_it_could_not_st
     relay.cut_off = False
     (note,) = raised.value.__notes__
     assert "claims/0, claims/1 may not be stored" in note and note in caplog.text
+
+
+def test_a_stop_in_an_outage_names_the_results(board, relay, connect, caplog):
+    post(board, 3)
+    stop = threading.Event()
+
+    def job(leases):
+        relay.cut_off = True
+        stop.set()
+        return ["x" * 600_000] * 3
+
+    connect(url=relay.url, timeout=1).work_batch("claims/*", job, size=3, stop=stop)
+    relay.cut_off = False
+    assert "claims/0, claims/1, claims/2 may not be stored" in caplog.text
 
 
 def test_a_job_is_stopped_at_its_time_limit_and_when_its_last_item_is_cancelled(board, options):
@@ -283,6 +295,16 @@ def test_a_node_without_batches_gets_the_items_one_by_one(board, relay):
         assert all(relay.board.finish_batch(leases, squares(leases)))
     assert results(board) == [0, 1, 4]
     assert posted_routes(relay) == ["/complete"] * 3
+
+
+def test_a_node_without_batches_is_asked_for_nothing_after_a_retried_item(board, relay):
+    post(board, 1)
+    with board.claim("claims/0") as lease:
+        lease.fail("out of memory", retry_after=0)
+    board.post("claims/1", 1)
+    relay.own_answers, relay.own_answers_for = [no_route()], b"/claims/batch"
+    with relay.board.claim_batch("claims/*", 2, retries_alone=True) as leases:
+        assert [lease.attempt for lease in leases] == [2]
 
 
 def test_permanent_parks_a_single_item(board):

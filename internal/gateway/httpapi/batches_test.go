@@ -113,6 +113,19 @@ func TestAFinishClaimsARetriedItemAloneOnRequest(t *testing.T) {
 	})
 }
 
+func TestARetriedItemStaysAloneWhenAFinishTakesSeveralCommits(t *testing.T) {
+	for _, level := range []uint32{2, 3} {
+		runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }}, func(_ *testing.T, c *session) {
+			c.postNumbered(0, 2)
+			first := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`)
+			c.call(200, "POST /claims/finish", `{`+c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`).endings(`"fail":{"retry_after_ms":0}`)+`}`)
+			c.postNumbered(2, 4)
+			c.call(200, "POST /claims/finish", `{"next":"claims/*","count":256,"retries_alone":true,`+first.endings(completed)+`}`).
+				want(`{"claims":[{"attempt":2}],"no_more":{"field":"runs_alone"}}`)
+		})
+	}
+}
+
 func TestOneCallRenewsABatch(t *testing.T) {
 	run(t, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 3)

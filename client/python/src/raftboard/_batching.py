@@ -184,6 +184,8 @@ class BatchClaim(Claim):
 
     async def _fill(self) -> None:
         while self._old_node and self.answer["outcome"] == "ok" and 0 < len(self.holds) < self._count:
+            if self.body.get("retries_alone") and self.holds[-1].grant["attempt"] > 1:
+                return
             await self._add(post(self.route, **self.body, loop=self._granted_to))
 
     async def finish(self, endings: Sequence[Ending], request: Request) -> None:

@@ -55,7 +55,7 @@ func (w *workRun) workInBatches(b *client.Board, opts client.WorkOptions, size i
 	return b.WorkBatch(w.claiming, opts, size, func(_ context.Context, leases []*client.Lease) ([]client.ItemResult, error) {
 		w.runner.Guard.WatchLoop(leases[0].Loop().ID())
 		if w.loopPerItem {
-			w.forgetLoopAfter(leases...)
+			w.forgetLoopAfter(append(leases[0].Loop().Leases(), leases...)...) // a retried item may wait there for the next call
 		}
 		if err := w.checkLogin(); err != nil {
 			return nil, err
