@@ -80,6 +80,9 @@ var rules = []rule{
 	{after: "not_active", when: func(r refusal) bool { return r.File != nil }, step: "correct_input",
 		tool: "Use a path instead of an id, leave out stay, and " + again},
 
+	// A batch has ended, although more items may be ready.
+	{after: "timeout", when: field(boardpb.FieldRunsAlone, boardpb.FieldAnswerFull), step: "other_work"},
+
 	// Steered items and queues. The board's own hints name the commands and routes.
 	{after: lostLease, when: func(r refusal) bool { return r.Status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, step: "other_work",
 		say:  "it was cancelled, so stop this work; {why $key} says who cancelled it",

@@ -95,7 +95,7 @@ func TestARetriedItemComesAloneAlsoAfterAWait(t *testing.T) {
 		c.postNumbered(0, 3)
 		c.call(200, "POST /claims/finish", `{`+c.call(200, "POST /claims/batch", body).endings(failed, failed, failed)+`}`)
 		for range 3 { // the first of them has to wait
-			c.call(200, "POST /claims/batch", body).want(`{"claims":[{"attempt":2,"generation":2}],"no_more":{"field":"runs_alone"}}`)
+			c.call(200, "POST /claims/batch", body).want(`{"claims":[{"attempt":2,"generation":2}],"no_more":{"field":"runs_alone","next_step":"other_work"}}`)
 		}
 	})
 }
