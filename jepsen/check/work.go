@@ -3,6 +3,8 @@ package check
 import (
 	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -213,6 +215,22 @@ func (it *item) once() (found []Finding) {
 	return found
 }
 
+// namesSameOrNewer allows that a claim lists only the newest version of a key that was written several times.
+func namesSameOrNewer(refs []string, ref string) bool {
+	key, version := keyAndVersion(ref)
+	return slices.ContainsFunc(refs, func(text string) bool {
+		listedKey, listedVersion := keyAndVersion(text)
+		return listedKey == key && listedVersion >= version
+	})
+}
+
+// keyAndVersion gives a malformed reference the version 0, which no write has.
+func keyAndVersion(ref string) (key string, version uint64) {
+	key, number, _ := strings.Cut(ref, "@")
+	version, _ = strconv.ParseUint(number, 10, 64)
+	return key, version
+}
+
 // handedOn is the half of Q3 that concerns partial work: the next claimant is told of it.
 func (it *item) handedOn() (found []Finding) {
 	for _, w := range it.windows {
@@ -221,7 +239,7 @@ func (it *item) handedOn() (found []Finding) {
 			continue // nobody claimed it afterwards
 		}
 		for _, ref := range w.partial {
-			if !slices.Contains(it.claimSaid[w.Generation], ref) {
+			if !namesSameOrNewer(it.claimSaid[w.Generation], ref) {
 				found = append(found, violation("Q3", "what %s stored under generation %d of %s (%s) was not told to the next claimant",
 					w.Owner, w.Generation, it.key, ref).at(index))
 			}

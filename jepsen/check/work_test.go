@@ -24,6 +24,7 @@ type goodWork struct {
 	again     bool // completed once more
 	unposted  bool
 	undone    bool
+	rewritten bool // the partial work has a second version
 }
 
 func newWork() *goodWork {
@@ -53,6 +54,10 @@ func (w *goodWork) judge(t *testing.T) []check.Finding {
 		b.post(1, "claims/i", 3)
 	}
 	b.claim("a", 1, "claims/i", 1, 3000, 4).partial("a", 2, "claims/i", 1, 5)
+	if w.rewritten {
+		b.do("a", 0, &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: "results/a/part", Overwrite: true,
+			ForClaim: &boardpb.LeaseRef{Key: "claims/i", Generation: 1}}}}, ok(5, 2))
+	}
 	b.at(24_000).claim("b", 1, "claims/i", 2, 3000, 6, w.previous)
 	if !w.undone {
 		b.complete("b", 2, "claims/i", 2, "b's", w.result)
@@ -84,6 +89,10 @@ func TestTheWorkCheckerJudgesHandWrittenHistories(t *testing.T) {
 		{"Q3: an item nobody posted", "Q3", func(w *goodWork) { w.unposted = true; w.h.Ops = w.h.Ops[1:] }},
 		{"Q3: partial work is gone", "Q3", func(w *goodWork) { w.entries = append(w.entries[:1:1], w.entries[2]) }},
 		{"Q3: the next claimant is not told of partial work", "Q3", func(w *goodWork) { w.previous.PartialRefs = nil }},
+		{"good: the next claimant is told of the newest version only", "", func(w *goodWork) {
+			w.rewritten, w.previous = true, expired("a", 1, "results/a/part@2")
+		}},
+		{"Q3: the next claimant is told of an old version only", "Q3", func(w *goodWork) { w.rewritten = true }},
 		{"Q4: the result is another one", "Q4", func(w *goodWork) {
 			w.entries[2] = &boardpb.Entry{Key: "results/b/r", Version: 1, Value: []byte("else")}
 		}},
