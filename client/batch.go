@@ -134,7 +134,7 @@ func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	return steps
 }
 
-// cutBeforeJoined moves a cut to the start of the claims that it would part, because Joins holds within one command only.
+// cutBeforeJoined moves a cut back so that joined claims stay together, because Joins applies only within one command.
 func cutBeforeJoined(steps []*boardpb.WorkStep, cut int) int {
 	start := cut
 	for start > 0 && steps[start].GetJoins() {
