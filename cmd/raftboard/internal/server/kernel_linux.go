@@ -4,8 +4,10 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 // What a node asks of the kernel. Nothing depends on getting it.
@@ -57,7 +59,11 @@ func largePages() {
 	if err != nil || syscall.Munmap(trial) != nil {
 		return // a small machine, or a limit: Go would end the process over it
 	}
-	ahead := make([]byte, heapAhead)
+	// A Builder does not clear its memory. make clears all of it if its first page was used before, which takes seconds.
+	var reserved strings.Builder
+	reserved.Grow(heapAhead)
+	reserved.WriteByte(0) // an empty string has no address
+	ahead := unsafe.Slice(unsafe.StringData(reserved.String()), heapAhead)
 	_ = syscall.Madvise(ahead, syscall.MADV_HUGEPAGE) // or the pages are small ones
 	debug.FreeOSMemory()
 }
