@@ -229,13 +229,14 @@ func (e *endpoint) begin() {
 	if e.current, e.failure = s, err; err == nil {
 		e.barred = false
 	}
-	close(e.opening)
+	opening := e.opening
 	e.opening = nil
 	e.mu.Unlock()
 	if err == nil {
 		e.reported.Store(reportedUp)
 		e.c.state(StateConnected, e.addr, nil)
 	}
+	close(opening) // after the report, which is lost if a caller finishes and closes the client first
 }
 
 func (e *endpoint) attempt() (*session, error) {

@@ -383,14 +383,15 @@ func (s *session) end(err error) {
 	s.ended = true
 	s.lookout.Stop()
 	s.err = s.reason(err)
-	for _, x := range s.pending {
-		x.done <- struct{}{}
-	}
-	clear(s.pending)
+	waiting := s.pending
+	s.pending = nil
 	close(s.done)
 	cause := s.err
 	s.mu.Unlock()
 	s.ep.c.state(StateReconnecting, s.ep.addr, cause)
+	for _, x := range waiting { // after the report, so that the report of their next session cannot overtake it
+		x.done <- struct{}{}
+	}
 }
 
 // reason turns the end of the stream into what callers are told. A status that names a
