@@ -132,6 +132,8 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 	opts.OnState = func(s client.State) {
 		if s.Err != nil && ctx.Err() == nil {
 			a.console.Warn("%s %s: %v", s.Kind, s.Endpoint, s.Err)
+		} else if s.Err == nil && a.g.Verbose {
+			a.console.Warn("%s to %s", s.Kind, s.Endpoint)
 		}
 	}
 	w, err := b.Watch(ctx, opts)
