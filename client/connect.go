@@ -122,6 +122,24 @@ const (
 	reportedSilent // its connection stands, so its next answer is the news that it is back
 )
 
+// reserveReport puts the start or end of a session in line for Config.OnState, and returns the function that delivers it.
+// Reserve before waking calls, so that neither their next session nor Close can overtake the report.
+// Deliver after waking them, because OnState may need a lock that a caller holds.
+func (e *endpoint) reserveReport(kind StateKind) func(cause error) {
+	if e.c.cfg.OnState == nil || e.c.ctx.Err() != nil {
+		return func(error) {}
+	}
+	delivered := make(chan struct{})
+	previous := e.lastReport.Swap(&delivered)
+	return func(cause error) {
+		defer close(delivered)
+		if previous != nil {
+			<-*previous
+		}
+		e.c.cfg.OnState(State{Kind: kind, Endpoint: e.addr, Err: cause})
+	}
+}
+
 // reportFailure tells Config.OnState of a dead endpoint, once until it works again.
 func (e *endpoint) reportFailure(kind failureKind, cause error) {
 	next := reportedDown

@@ -96,53 +96,30 @@ func TestEveryKindOfCallGivesUpAlikeWhenAllEndpointsAreDead(t *testing.T) {
 	})
 }
 
-// A short program closes its client as soon as its call returns, and would miss a report that came later.
-func TestACallReturnsAfterItsConnectionsWereReported(t *testing.T) {
+func TestASlowOnStateDelaysNoCallAndHearsOfEverySessionInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		writeOnce(t, dial(t, cluster, "w1", cluster.Addrs()...))
-		delay := map[client.StateKind]time.Duration{client.StateConnected: 400 * time.Millisecond, client.StateReconnecting: time.Second}
-		reports := make(chan client.StateKind, 16)
+		delay := map[client.StateKind]time.Duration{client.StateConnected: 5 * time.Second, client.StateReconnecting: 10 * time.Second}
+		var mu sync.Mutex
+		var heard []client.StateKind
 		c := dialWith(t, cluster, client.Config{Endpoints: cluster.Addrs(), OnState: func(s client.State) {
-			time.Sleep(delay[s.Kind]) // as on a busy machine
-			reports <- s.Kind
-		}})
-		writeReports := func(want ...client.StateKind) {
-			t.Helper()
-			writeOnce(t, c)
-			var got []client.StateKind
-			for len(reports) > 0 {
-				got = append(got, <-reports)
-			}
-			if !slices.Equal(got, want) {
-				t.Fatalf("OnState had heard %v when the write returned, want %v", got, want)
-			}
-		}
-		writeReports(client.StateConnected)
-
-		cluster.Net.Hold("w1")
-		time.AfterFunc(10*time.Millisecond, func() {
-			cluster.Net.Reset("w1")
-			cluster.Net.Release("w1", 0, 0)
-		})
-		writeReports(client.StateReconnecting, client.StateConnected)
-	})
-}
-
-func TestOnStateMayCallOverTheConnectionItHearsOf(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
-		writeOnce(t, dial(t, cluster, "w1", cluster.Addrs()...))
-		called := make(chan error, 1)
-		var c *client.Client
-		c = dialWith(t, cluster, client.Config{Endpoints: cluster.Addrs(), OnState: func(client.State) {
-			_, err := c.Board("").Do(t.Context(), anAppend())
-			called <- err
+			time.Sleep(delay[s.Kind])
+			mu.Lock()
+			defer mu.Unlock()
+			heard = append(heard, s.Kind)
 		}})
 		began := time.Now()
 		writeOnce(t, c)
-		if err := <-called; err != nil || time.Since(began) > 500*time.Millisecond {
-			t.Errorf("the call from OnState gave %v after %v", err, time.Since(began))
+		cluster.Net.Reset("w1")
+		synctest.Wait()
+		writeOnce(t, c)
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("two writes took %v", took)
+		}
+		_ = c.Close() // at once, as a short command does
+		if want := []client.StateKind{client.StateConnected, client.StateReconnecting, client.StateConnected}; !slices.Equal(heard, want) {
+			t.Errorf("OnState heard %v, want %v", heard, want)
 		}
 	})
 }

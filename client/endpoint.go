@@ -48,7 +48,9 @@ type endpoint struct {
 	health health // guarded by router.mu
 
 	reported atomic.Int32 // what Config.OnState last heard
-	proxied  atomic.Bool  // an HTTP/2 proxy has answered here
+
+	lastReport atomic.Pointer[chan struct{}] // closed when the newest reserved report is delivered
+	proxied    atomic.Bool                   // an HTTP/2 proxy has answered here
 
 	configured bool // in the Config: never given up
 	member     bool // in the newest list of members; guarded by router.mu
@@ -225,18 +227,18 @@ var errConnect = fmt.Errorf("did not answer within %v", connectTimeout)
 // begin makes one attempt to open a session and wakes those who wait for it.
 func (e *endpoint) begin() {
 	s, err := e.attempt()
+	if err == nil {
+		e.reported.Store(reportedUp)
+		report := e.reserveReport(StateConnected)
+		defer report(nil)
+	}
 	e.mu.Lock()
 	if e.current, e.failure = s, err; err == nil {
 		e.barred = false
 	}
-	opening := e.opening
+	close(e.opening)
 	e.opening = nil
 	e.mu.Unlock()
-	if err == nil {
-		e.reported.Store(reportedUp)
-		e.c.state(StateConnected, e.addr, nil)
-	}
-	close(opening) // after the report, which is lost if a caller finishes and closes the client first
 }
 
 func (e *endpoint) attempt() (*session, error) {

@@ -377,21 +377,21 @@ func (s *session) closeIfDone() {
 func (s *session) end(err error) {
 	s.cancel()
 	s.ep.reported.Store(reportedDown)
+	report := s.ep.reserveReport(StateReconnecting)
 	s.ep.drop(s)
 	defer s.ep.exit()
 	s.mu.Lock()
 	s.ended = true
 	s.lookout.Stop()
 	s.err = s.reason(err)
-	waiting := s.pending
-	s.pending = nil
+	for _, x := range s.pending {
+		x.done <- struct{}{}
+	}
+	clear(s.pending)
 	close(s.done)
 	cause := s.err
 	s.mu.Unlock()
-	s.ep.c.state(StateReconnecting, s.ep.addr, cause)
-	for _, x := range waiting { // after the report, so that the report of their next session cannot overtake it
-		x.done <- struct{}{}
-	}
+	report(cause)
 }
 
 // reason turns the end of the stream into what callers are told. A status that names a
