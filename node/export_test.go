@@ -39,6 +39,11 @@ func (n *Node) Library() *raft.Raft { return n.raft }
 // Suspect makes a node compare digests, as a tick with another digest does.
 func (n *Node) Suspect(index uint64) { n.suspect(index) }
 
+// RequestLead asks for a Lead of the current term, as the lead loop does after it found none.
+func (n *Node) RequestLead(resumed bool) {
+	n.proposer.requestLead(lead{term: n.raft.CurrentTerm(), resumed: resumed})
+}
+
 // RoleChanged tells Config.Roles what the node is, as a change does.
 func (n *Node) RoleChanged() { n.roles.changed() }
 

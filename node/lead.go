@@ -77,7 +77,7 @@ func (n *Node) openLeadership() (ready bool) {
 	}
 	n.history.leads()
 	term := n.raft.CurrentTerm()
-	if at, ok := n.readyTerm(); !ok || at != term || !n.clock.runs(term) {
+	if !n.leadsIn(term) {
 		n.proposer.requestLead(lead{term: term})
 		return false
 	}
@@ -87,6 +87,12 @@ func (n *Node) openLeadership() (ready bool) {
 		return false
 	}
 	return true
+}
+
+// leadsIn tells whether this node's Lead of a term is applied and board time runs on it.
+func (n *Node) leadsIn(term uint64) bool {
+	at, ready := n.readyTerm()
+	return ready && at == term && n.clock.runs(term)
 }
 
 // readyTerm is the term of an applied Lead that names this node, while it is the current one

@@ -218,10 +218,11 @@ type lead struct {
 	resumed bool
 }
 
-// requestLead asks for a Lead, unless one is due or on its way.
+// requestLead asks for a Lead, unless one is due or on its way, or has finished since the caller looked.
+// A Lead starts the clock before it clears leading, so a look under the lock sees one of the two.
 func (p *proposer) requestLead(l lead) {
 	p.mu.Lock()
-	if p.leadDue == nil && !p.leading {
+	if p.leadDue == nil && !p.leading && (!p.n.leadsIn(l.term) || p.n.clock.sample()) {
 		p.leadDue = &l
 	}
 	p.mu.Unlock()

@@ -186,6 +186,22 @@ func TestAPausedMachineReopensItsLeadershipBeforeAnythingIsStamped(t *testing.T)
 	})
 }
 
+// A Lead can finish between the moment when the lead loop misses it and the loop's request for one.
+func TestALateRequestDoesNotOpenALeadershipTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := nodetest.Start(t, nodetest.Options{}).WaitLeader().Node
+		time.Sleep(time.Second)
+		for _, resumed := range []bool{false, true} {
+			before := len(leader.View().Cluster().Leaderships)
+			leader.RequestLead(resumed)
+			time.Sleep(time.Second)
+			if added := leader.View().Cluster().Leaderships[before:]; len(added) > 0 {
+				t.Errorf("the open leadership was opened again: %v", added)
+			}
+		}
+	})
+}
+
 func TestT27N12WallClocksThatDifferAndJumpDecideNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clocks := make([]*skewed, 3)

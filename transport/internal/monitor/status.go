@@ -233,11 +233,12 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 	return state
 }
 
-// leaderChanges counts the elections among the leaderships the record remembers.
+// leaderChanges counts the elections among the leaderships the record remembers. It can hold a term twice.
 func leaderChanges(c *boardpb.ClusterRecord) (changes uint64) {
+	var term uint64
 	for _, l := range c.Leaderships {
-		if !l.Resumed {
-			changes++
+		if !l.Resumed && l.Term != term {
+			changes, term = changes+1, l.Term
 		}
 	}
 	return changes
