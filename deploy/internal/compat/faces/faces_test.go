@@ -205,7 +205,7 @@ func TestBothNodesAnswerTheSameCallsAlike(t *testing.T) {
 		if got != want {
 			t.Errorf("%s %s gave %d, and gives %d %v", method, path, want, got, is)
 		} else {
-			report(t, lostMembers(method+" "+path+" ", was, is))
+			report(t, lostMembers(method+" "+path+" ", withoutTiming(was), withoutTiming(is)))
 		}
 		return want
 	}
@@ -242,6 +242,48 @@ func TestBothNodesAnswerTheSameCallsAlike(t *testing.T) {
 				both("DELETE", "/v1/boards/scratch", "")
 			}
 		})
+	}
+}
+
+// withoutTiming removes what two nodes of the same release can differ in, because one of them was held up.
+func withoutTiming(answer any) any {
+	members := at[object](answer)
+	// No call here has an idempotency key, but a gateway repeats a slow one.
+	delete(members, "replayed")
+	if at[string](answer, "field") == "timeout" { // a wait for news, which names the incarnation only when repeated
+		delete(members, "incarnation")
+	}
+	// A leader opens its term again after a stall, and a released one sometimes does so at its start.
+	if all := at[[]any](answer, "leaderships"); len(all) > 1 {
+		members["leaderships"] = all[:1]
+	}
+	// The loop of a claim ends a few seconds after its last use.
+	if events := at[[]any](answer, "events"); events != nil {
+		members["events"] = slices.DeleteFunc(events, func(event any) bool {
+			return at[string](event, "kind") == "loop_end" && at[string](event, "reason") == "silent"
+		})
+	}
+	return answer
+}
+
+func TestTheComparisonOfAnswersExcusesOnlyTiming(t *testing.T) {
+	for _, c := range []struct {
+		old, now string
+		breaks   bool
+	}{
+		{`{"replayed":true}`, `{}`, false},
+		{`{"leaderships":[{"term":2},{"term":2}]}`, `{"leaderships":[{"term":2}]}`, false},
+		{`{"leaderships":[{"term":2},{"term":2}]}`, `{"leaderships":[{}]}`, true},
+		{`{"leaderships":[{"term":2}]}`, `{"leaderships":[]}`, true},
+		{`{"events":[{"key":"a"}]}`, `{"events":[{"kind":"loop_end","reason":"silent"},{"key":"a"}]}`, false},
+		{`{"events":[{"key":"a"}]}`, `{"events":[{"kind":"loop_end","reason":"silent"}]}`, true},
+	} {
+		var old, now any
+		must(t, json.Unmarshal([]byte(c.old), &old))
+		must(t, json.Unmarshal([]byte(c.now), &now))
+		if found := lostMembers("", withoutTiming(old), withoutTiming(now)); len(found) > 0 != c.breaks {
+			t.Errorf("from %s to %s, the comparison finds %q", c.old, c.now, found)
+		}
 	}
 }
 
