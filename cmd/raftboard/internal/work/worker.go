@@ -166,7 +166,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	defer stopGuard()
 	runner.Guard = guard
 	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty}
-	aborted, stopSignals := watchWorkerSignals(display.say)
+	ctx, aborted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
@@ -268,18 +268,20 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	return err
 }
 
-// watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends the
-// command's context, which drains. The second one, or SIGHUP, ends aborted. One more ends the process,
+// watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends
+// claiming, which drains. The second one, or SIGHUP, ends aborted. One more ends the process,
 // and the guard then kills the commands.
-func watchWorkerSignals(say func(string)) (aborted context.Context, stop func()) {
+func watchWorkerSignals(ctx context.Context, say func(string)) (claiming, aborted context.Context, stop func()) {
 	signals, brokenPipes := make(chan os.Signal, 4), make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	signal.Notify(brokenPipes, syscall.SIGPIPE) // Ctrl-C ends the tee in `work 2>&1 | tee log`, and the drain must go on
+	claiming, drain := context.WithCancel(ctx)
 	aborted, abort := context.WithCancel(context.Background())
 	go func() {
+		defer drain()
 		defer abort()
 		var last time.Time
 		for s := range signals {
@@ -290,6 +292,7 @@ func watchWorkerSignals(say func(string)) (aborted context.Context, stop func())
 			case time.Since(last) < cli.SameSignal:
 				continue
 			case last.IsZero():
+				drain() // the signal also ends ctx, but on another goroutine, which may run after the message
 				go say("draining: the running commands may finish; Ctrl-C again stops them")
 			case aborted.Err() == nil:
 				go say("stopping the commands and giving their items back")
@@ -300,7 +303,7 @@ func watchWorkerSignals(say func(string)) (aborted context.Context, stop func())
 			last = time.Now()
 		}
 	}()
-	return aborted, func() {
+	return claiming, aborted, func() {
 		signal.Stop(signals)
 		signal.Stop(brokenPipes)
 		close(signals)
