@@ -272,6 +272,9 @@ func TestTheComparisonOfAnswersExcusesOnlyTiming(t *testing.T) {
 		breaks   bool
 	}{
 		{`{"replayed":true}`, `{}`, false},
+		{`{"field":"timeout","incarnation":"b"}`, `{"field":"timeout"}`, false},
+		{`{"incarnation":"b"}`, `{}`, true},
+		{`{"events":[{"kind":"loop_end","reason":"closed"}]}`, `{"events":[]}`, true},
 		{`{"leaderships":[{"term":2},{"term":2}]}`, `{"leaderships":[{"term":2}]}`, false},
 		{`{"leaderships":[{"term":2},{"term":2}]}`, `{"leaderships":[{}]}`, true},
 		{`{"leaderships":[{"term":2}]}`, `{"leaderships":[]}`, true},
