@@ -21,20 +21,21 @@ func TestLevel1TakesOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
 		}
 	})
 	if level1 != released {
-		t.Errorf("level 1 takes %d fields, and was released with %d: name each new field in usesLevel3 of its descriptor", level1, released)
+		t.Errorf("level 1 takes %d fields, and was released with %d: name each new field in usesLevel4 of its descriptor", level1, released)
 	}
 }
 
-func TestLevel2TakesOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
-	const released = 627
-	c, level2 := new(boardpb.Command), 0
-	setEachField(c.ProtoReflect(), nil, func() {
-		if RequiredLevel(c) <= 2 {
-			level2++
+func TestLaterLevelsTakeOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
+	for level, released := range map[uint32]int{2: 627, 3: 757} {
+		c, taken := new(boardpb.Command), 0
+		setEachField(c.ProtoReflect(), nil, func() {
+			if RequiredLevel(c) <= level {
+				taken++
+			}
+		})
+		if taken != released {
+			t.Errorf("level %d takes %d fields, and was released with %d: name each new field in usesLevel4 of its descriptor", level, taken, released)
 		}
-	})
-	if level2 != released {
-		t.Errorf("level 2 takes %d fields, and was released with %d: name each new field in usesLevel3 of its descriptor", level2, released)
 	}
 }
 

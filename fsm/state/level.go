@@ -11,8 +11,11 @@ import (
 // replays as it ran.
 const Level2 = 2
 
-// Level3 is the newest feature level. Levels 1 and 2 are released, so their rules never change.
+// Level3 brought steering, locks on paths and the memory budget.
 const Level3 = 3
+
+// Level4 is the newest feature level. Levels 1 to 3 are released, so their rules never change.
+const Level4 = 4
 
 // AtLevel tells whether the rules of a feature level apply.
 func (s *State) AtLevel(level uint32) bool { return s.cluster.Level >= level }
@@ -60,10 +63,17 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel3Field lists the fields of stored records that feature level 2 does not have.
 func isLevel3Field(d protoreflect.FieldDescriptor) bool {
+	return isAddedField(d, firstLevel3Field) || isLevel4Field(d)
+}
+
+// isLevel4Field lists those that feature level 3 does not have.
+func isLevel4Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel4Field) }
+
+func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
 		return false // its field note has a number above those of the arms
 	}
-	first, extended := firstLevel3Field[d.ContainingMessage().Name()]
+	first, extended := firstAdded[d.ContainingMessage().Name()]
 	return extended && d.Number() >= first
 }
 
@@ -94,9 +104,14 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"FileDelete":     10,
 }
 
+// constant: the same for feature level 4.
+var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{}
+
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
+	case hasField(r.ProtoReflect(), isLevel4Field):
+		return Level4
 	case isOfPathLock(r), hasField(r.ProtoReflect(), isLevel3Field):
 		return Level3
 	case hasField(r.ProtoReflect(), isLevel2Field):

@@ -26,10 +26,12 @@ func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster := cloneCluster(v.cluster)
-	// Without its flag, the credential of a join string would be a token that no older cluster accepts.
-	cluster.Credentials = slices.DeleteFunc(slices.Clone(cluster.Credentials), (*boardpb.Credential).GetAdmitsNodes)
-	cluster = without(backup.level3, cluster)
+	cluster := without(backup.level4, cloneCluster(v.cluster))
+	if level < Level3 {
+		// Without its flag, the credential of a join string would be a token that no older cluster accepts.
+		cluster.Credentials = slices.DeleteFunc(slices.Clone(cluster.Credentials), (*boardpb.Credential).GetAdmitsNodes)
+		cluster = without(backup.level3, cluster)
+	}
 	cluster.Level = level
 	var e encoder
 	backup.sum = backup.sum.minus(e.cluster(v.cluster)).plus(e.cluster(cluster))
@@ -43,6 +45,7 @@ type olderBackup struct {
 	source  Backup
 	level   uint32
 	level3  *fieldFilter
+	level4  *fieldFilter
 	items   map[string]*level2Items                  // by board
 	spared  map[keyOfBoard][]*boardpb.SnapshotRecord // converted, oldest first
 	sum     Sum
@@ -54,7 +57,7 @@ type keyOfBoard struct{ board, key string }
 // newOlderBackup hashes only the records that change, because a digest is a sum over records.
 func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) {
 	digest := source.Digest()
-	b := &olderBackup{view: v, source: source, level: level, level3: newFieldFilter(isLevel3Field),
+	b := &olderBackup{view: v, source: source, level: level, level3: newFieldFilter(isLevel3Field), level4: newFieldFilter(isLevel4Field),
 		items: map[string]*level2Items{}, spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
 	var e encoder
 	err := source.Export(func(r *boardpb.SnapshotRecord) error {
@@ -63,7 +66,7 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 			return err
 		}
 		b.sum = b.sum.minus(e.record(r)).plus(e.record(converted))
-		if spared := r.GetSpared(); spared != nil {
+		if spared := r.GetSpared(); spared != nil && level < Level3 {
 			at := keyOfBoard{r.Board, spared.Key}
 			b.spared[at] = append(b.spared[at], converted)
 		}
@@ -76,6 +79,9 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
 	if isOfJob(r) { // no restore continues one
 		return nil, nil
+	}
+	if r = b.stripLevel4(r); r == nil || b.level == Level3 {
+		return r, nil
 	}
 	if r.Board != ClusterBoard {
 		if r = withoutPathLocks(b.view.Board(r.Board), r); r == nil {
@@ -115,7 +121,9 @@ func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
 			digest := b.Digest()
 			return each(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Digest{Digest: &boardpb.DigestAt{Index: b.applied, Digest: digest[:]}}})
 		case *boardpb.SnapshotRecord_Spared:
-			return nil // it went before the history of its key
+			if b.level < Level3 {
+				return nil // it went before the history of its key
+			}
 		case *boardpb.SnapshotRecord_Entry:
 			if at := (keyOfBoard{r.Board, v.Entry.Key}); at != last {
 				last = at
