@@ -89,12 +89,13 @@ func within(dir string, rooms ...string) bool {
 // always import what lies below itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
+		"fsm/internal":     {},
 		"fsm/pb":           {},
-		"fsm/state":        {"fsm/pb"},
-		"fsm/board":        {"fsm/pb", "fsm/state"},
+		"fsm/state":        {"fsm/pb", "fsm/internal/budget"},
+		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget"},
 		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget"},
 		"fsm/insight":      {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/files":        {"fsm/pb", "fsm/state", "fsm/board"},

@@ -47,11 +47,12 @@ func (m *machine) onCluster(c *boardpb.Command) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	if r = cmp.Or(board.Permit(c), board.DisturbsJob(s, c)); r == nil {
+	if r = cmp.Or(board.Permit(c), board.DisturbsJob(s, c), board.PutOffManaging(s, c)); r == nil {
 		if tick := c.GetTick(); tick != nil {
-			m.advanceJob(tick)
+			m.settleAll()
+			s.Budget().Unbounded(func() { m.advanceJob(tick) })
 		}
-		r = board.Manage(s, c)
+		s.Budget().Unbounded(func() { r = board.Manage(s, c) }) // a board must be settled when it is closed or forked
 	}
 	m.remember(c, r, hash)
 	return r

@@ -30,6 +30,9 @@
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.
 //
+// An entry has one budget for the work that grows with the state (fsm/internal/budget). A commit stores what does
+// not fit as a follow-up, and settle.go does it in later entries.
+//
 // A work batch is one command whose steps each take a commit of their own: workbatch.go runs them, and
 // decodebatch.go reads them.
 package fsm

@@ -19,7 +19,7 @@ func olderSnapshotsRestore(t fataler, v *state.View) {
 func olderSnapshotRestores(t fataler, v *state.View, level uint32) {
 	t.Helper()
 	write, err := SnapshotAt(v, level)
-	if err != nil && level == 1 {
+	if err != nil && (level == 1 || v.Unsettled()) {
 		return // the tests of transport check which states are refused
 	} else if err != nil {
 		t.Fatalf("no snapshot of level %d: %v", level, err)

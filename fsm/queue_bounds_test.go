@@ -81,7 +81,7 @@ func (r *queueRig) postMany(n int, like *boardpb.Item) (keys []string) {
 	var items []*boardpb.Item
 	for i := range n {
 		keys = append(keys, fmt.Sprintf(like.Key, i))
-		items = append(items, &boardpb.Item{Key: keys[i], Value: []byte("1"), DelayMs: like.DelayMs, Needs: like.Needs})
+		items = append(items, &boardpb.Item{Key: keys[i], Value: []byte("1"), DelayMs: like.DelayMs, Needs: like.Needs, After: like.After})
 	}
 	r.postItems(items)
 	return keys

@@ -18,7 +18,6 @@ const (
 	keepsInput      = "an item has its input"
 	endsWaits       = "every wait ends"
 	meetsDeadlines  = "no deadline stays overdue"
-	neverInternal   = "nothing answers internal"
 	postsWholeLists = "a posted list is wholly on the board or was finished"
 	servesAtOnce    = "no claim waits for what it could have"
 	grantsItsItem   = "a claim that waited for an item gets that item"
@@ -27,8 +26,12 @@ const (
 
 // violates fails the test at level 3. Below it, the walk notes the fault and goes on.
 func (w *queueWalk) violates(invariant, format string, args ...any) {
+	w.violatesFrom(state.Level3, invariant, format, args...)
+}
+
+func (w *queueWalk) violatesFrom(level uint32, invariant, format string, args ...any) {
 	what := fmt.Sprintf("entry %d: ", w.index) + fmt.Sprintf(format, args...)
-	if w.board().AtLevel(state.Level3) {
+	if w.board().AtLevel(level) {
 		w.t.Fatalf("%s, but at %s", invariant, what)
 	}
 	w.broken[invariant] = cmp.Or(w.broken[invariant], what)
@@ -36,12 +39,13 @@ func (w *queueWalk) violates(invariant, format string, args ...any) {
 
 // send applies a command and the ticks that a leader would send after it, and then checks everything.
 func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
+	before := w.fsm.View()
 	got := w.applyToBoth(c)
 	if *showWalks {
 		w.t.Logf("%d @%d %v → %v", w.index, w.now, c, got)
 	}
 	if got.Code == boardpb.Code_CODE_INTERNAL {
-		w.violates(neverInternal, "%v was answered %v", c, got)
+		w.violatesFrom(state.Level4, neverInternal, "%v was answered %v", c, got)
 	}
 	w.seen[board.CodeName(got.Code)]++
 	if got.Field == boardpb.FieldMemoryBudget {
@@ -49,6 +53,9 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 	}
 	if w.onTaken != nil && got.Outcome == boardpb.Outcome_OUTCOME_OK {
 		w.onTaken()
+	}
+	if c.GetPurge() != nil && got.Outcome == boardpb.Outcome_OUTCOME_OK {
+		w.notePurge(c.GetPurge())
 	}
 	w.noteAnswer(c, got)
 	w.noteServed()
@@ -67,6 +74,9 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 	}
 	w.checkItems()
 	w.checkWaits()
+	if w.repeatsInSteps && before.Cluster().Level == w.level {
+		w.repeatInSteps(before, c, got)
+	}
 	return got
 }
 
@@ -88,7 +98,7 @@ func (w *queueWalk) noteAnswer(c *boardpb.Command, got *boardpb.Result) {
 		return
 	}
 	wait := &pendingWait{command: c, items: map[string]*postedItem{}, early: !w.board().AtLevel(state.Level3),
-		until: w.now + max(c.GetClaim().GetWaitMs(), c.GetClaimNext().GetWaitMs(), c.GetFileWait().GetWaitMs())}
+		until: w.now + max(c.GetClaim().GetWaitMs(), c.GetClaimNext().GetWaitMs(), c.GetFileWait().GetWaitMs(), c.GetLockPaths().GetWaitMs())}
 	for _, key := range state.ClaimedKeys(c.GetClaim()) {
 		if item := w.items[key]; item != nil && !item.lockNote {
 			wait.items[key] = item
@@ -145,7 +155,7 @@ func (w *queueWalk) checkWaits() {
 		}
 	}
 	w.board().Leases("", func(key string, l *boardpb.Lease) bool {
-		if l.State == boardpb.LeaseState_LEASE_STATE_HELD && !w.granted[grantOf(key, l.Generation)] {
+		if l.State == boardpb.LeaseState_LEASE_STATE_HELD && !state.IsPathLock(key) && !w.granted[grantOf(key, l.Generation)] {
 			w.violates(tellsEveryGrant, "%s holds %s", l.Owner, key)
 			w.granted[grantOf(key, l.Generation)] = true
 		}
@@ -177,7 +187,7 @@ func (w *queueWalk) mustWait(c *boardpb.Command) (waits bool) {
 			waits = true
 		}
 	}
-	return waits || w.heldBack(grants...) != "" || c.GetFileWait() != nil
+	return waits || w.heldBack(grants...) != "" || c.GetFileWait() != nil || c.GetLockPaths() != nil
 }
 
 // checkBatch allows a batch to leave out only as many rows as its answer reports.
@@ -206,6 +216,7 @@ func (w *queueWalk) inputOf(l *boardpb.Lease) (value string, generation uint64) 
 
 // followItems notices the items that went and those that came.
 func (w *queueWalk) followItems() {
+	w.followEndings()
 	b := w.board()
 	for key, item := range w.items {
 		if b.Lease(key).GetPostedPos() == item.position {
@@ -240,6 +251,7 @@ func (w *queueWalk) followItems() {
 			}
 		}
 		w.items[l.Key] = item
+		w.checkFirstMatch(item)
 	}
 }
 
@@ -253,6 +265,7 @@ func (w *queueWalk) checkItems() {
 		}
 		item.input, w.arrived[input] = input, true
 		w.generations[key], w.versions[key] = l.Generation, b.Key(key).Newest().Version
+		w.checkPrerequisites(item, l)
 		want := w.status(item)
 		w.seen[want]++
 		rows, _ := board.Why(b, key)

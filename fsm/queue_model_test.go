@@ -27,6 +27,11 @@ type queueWalk struct {
 	counter    int       // makes values and idempotency keys unique
 	risesLater bool      // faults of level 2 are left for level 3 to live with
 
+	level          uint32 // that the walk rises to
+	repeatsInSteps bool
+	expired        []*postedItem // that would be there without retention
+	endingsRev     uint64        // up to which the events were read for those
+
 	items       map[string]*postedItem   // those on the board
 	offered     map[string]*boardpb.Item // by value: what was sent to be posted
 	arrived     map[string]bool          // the values that were the input of an item
@@ -42,7 +47,7 @@ type queueWalk struct {
 	checkedRev uint64                // up to which the grants were checked
 
 	seen   map[string]int    // how often each interesting case came up
-	broken map[string]string // below level 3: each invariant that did not hold, with its first case
+	broken map[string]string // at an older level: each invariant that did not hold, with its first case
 }
 
 // postedItem is one posting of a key. Its needs point to postings, so they outlive a purge.
@@ -55,6 +60,8 @@ type postedItem struct {
 	needs    []*postedItem
 	after    []string
 	assignee string
+	done     bool
+	lost     bool // it was removed before it was done
 }
 
 // postedList is a backlog that a producer posts in parts, and again from the start.
@@ -76,13 +83,13 @@ type pendingWait struct {
 
 const walkSteps = 500
 
-// walkQueue runs one seed. The level rises to 3 at a step, which may lie beyond the last one.
+// walkQueue runs one seed. The level rises at a step, which may lie beyond the last one.
 func walkQueue(t *testing.T, seed uint64, riseAt int, seen map[string]int, broken map[string]string) {
 	newQueueWalk(t, seed, seen, broken).walk(seed, riseAt)
 }
 
 func newQueueWalk(t *testing.T, seed uint64, seen map[string]int, broken map[string]string) *queueWalk {
-	return &queueWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 2)), items: map[string]*postedItem{},
+	return &queueWalk{queueRig: newQueueRig(t), level: MaxLevel, dice: rand.New(rand.NewPCG(seed, 2)), items: map[string]*postedItem{},
 		offered: map[string]*boardpb.Item{}, arrived: map[string]bool{}, generations: map[string]uint64{}, versions: map[string]uint64{},
 		granted: map[string]bool{}, waits: map[string]*pendingWait{}, seen: seen, broken: broken}
 }
@@ -93,7 +100,7 @@ func (w *queueWalk) walk(seed uint64, riseAt int) {
 	w.changeSettings()
 	for step := range walkSteps {
 		if step == riseAt {
-			if w.send(levelOf(state.Level3)); seed%4 >= 2 {
+			if w.send(levelOf(w.level)); seed%4 >= 2 {
 				w.fillSmallestBudget()
 			}
 		}

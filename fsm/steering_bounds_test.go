@@ -23,6 +23,7 @@ func (r *queueRig) inSteps(op string, between func()) (total *boardpb.Tally, ste
 		total.Changed, total.Dependents = total.Changed+got.Tally.Changed, total.Dependents+got.Tally.Dependents
 		items.From, items.UpToRev = got.Key, got.Version
 		between()
+		r.settle()
 	}
 	return total, steps
 }
@@ -48,7 +49,7 @@ func (r *queueRig) postItems(items []*boardpb.Item) {
 }
 
 func TestARetryInManyStepsNeverLetsAnItemRunBeforeItsPrerequisite(t *testing.T) {
-	r := newRoomyQueue(t)
+	r := newRoomyQueueAt(t, state.Level3) // later levels grant nothing between two steps
 	chain := r.postChain(1000)
 	r.postItems([]*boardpb.Item{{Key: "claims/a-report", Value: []byte("1"), After: []string{"claims/step-*"}}})
 	for range len(chain) + 1 {
@@ -66,7 +67,7 @@ func TestARetryInManyStepsNeverLetsAnItemRunBeforeItsPrerequisite(t *testing.T) 
 }
 
 func TestACancelReachesAllDependentsInBoundedSteps(t *testing.T) {
-	r := newRoomyQueue(t)
+	r := newRoomyQueueAt(t, state.Level3) // there an entry takes one step
 	chain := r.postChain(1000)
 	r.postMany(2000, &boardpb.Item{Key: "claims/fan-%d", Needs: []string{chain[0], chain[500]}})
 	const op = `cancel_items {items {pattern: "%s" dry_run: %t} dependents: true}`

@@ -46,7 +46,11 @@ func patternMatches(pattern, key string) bool {
 }
 
 func (w *queueWalk) steer() {
-	switch n := w.dice.IntN(20); {
+	switch n := w.dice.IntN(23); {
+	case n == 22 && w.dice.IntN(2) == 0:
+		w.repeatRun()
+	case n >= 20:
+		w.lockPaths()
 	case n < 4:
 		w.postSteered()
 	case n < 6:
@@ -83,7 +87,7 @@ func (w *queueWalk) someItems(most int) (keys []string) {
 }
 
 func (w *queueWalk) someAfter() []string {
-	return append(w.someItems(1), pick(w, nil, []string{"claims/a*"}, []string{"claims/*"}, []string{"*/*1"})...)
+	return append(w.someItems(1), pick(w, nil, []string{"claims/a*"}, []string{"claims/*"}, []string{"*/*1"}, []string{"**"})...)
 }
 
 func (w *queueWalk) postSteered() {
@@ -98,7 +102,7 @@ func (w *queueWalk) postSteered() {
 
 // selection picks a pattern or one key, and returns the items that it has in the statuses.
 func (w *queueWalk) selection(statuses ...string) (s *boardpb.Selection, items []*postedItem) {
-	s = &boardpb.Selection{Pattern: pick(w, "claims/a*", "*/*1", "*/b*", w.keyThatIs(statuses...), w.keyThatIs(statuses...))}
+	s = &boardpb.Selection{Pattern: pick(w, "**", "claims/a*", "*/*1", "*/b*", w.keyThatIs(statuses...), w.keyThatIs(statuses...))}
 	for _, word := range statuses {
 		s.Statuses = append(s.Statuses, boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(word)]))
 	}
@@ -253,7 +257,7 @@ func (w *queueWalk) setRule() {
 
 func (w *queueWalk) running(pattern string) (n int) {
 	w.board().Leases("", func(key string, l *boardpb.Lease) bool {
-		if l.State == boardpb.LeaseState_LEASE_STATE_HELD && patternMatches(pattern, key) {
+		if l.State == boardpb.LeaseState_LEASE_STATE_HELD && !state.IsPathLock(key) && patternMatches(pattern, key) {
 			n++
 		}
 		return true

@@ -38,7 +38,10 @@ func newMachine(s *state.State) *machine {
 
 // begin opens an entry. Its commands share one time, and so one share of what else is due: with a
 // share each, a batch behind an election would look at thousands of leases before it is answered.
-func (m *machine) begin() { m.room, m.scan = state.ExpiriesPerEntry, state.ClaimScan }
+func (m *machine) begin() {
+	m.room, m.scan = state.ExpiriesPerEntry, state.ClaimScan
+	m.state.Budget().Begin(m.state.AtLevel(state.Level4))
+}
 
 // step applies one command; its answer is nil if nobody waits for it. An error is not a refusal: it says
 // that this binary does not understand the entry, and must stop instead of skipping it.
@@ -160,7 +163,7 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 // commit ends a Txn, and serves what it left for claims that wait in commits of their own: each
 // wait ends in one of them, so there is an end.
 func (m *machine) commit(x *state.Txn, free []string) {
-	name, aftermath := x.BoardName(), steer.AftermathOf(x)
+	name, aftermath, leavesFollowUps := x.BoardName(), steer.AftermathOf(x), x.LeavesFollowUps()
 	board.CountIdle(x)
 	x.Commit()
 	free = append(free, aftermath.Settle(m.state, name, commitServed)...)
@@ -168,6 +171,9 @@ func (m *machine) commit(x *state.Txn, free []string) {
 		x = m.state.BeginTxn(name, nil)
 		free = board.Serve(x, free)
 		commitServed(x)
+	}
+	if work := m.state.Budget(); leavesFollowUps && !work.Spent() {
+		m.settle(name, work.Whole()/settleShare)
 	}
 	m.serveLocks()
 }
@@ -177,7 +183,7 @@ func (m *machine) commit(x *state.Txn, free []string) {
 func (m *machine) serveLocks() {
 	for waits := m.state.TakeStirredLockWaits(); len(waits) > 0; waits = m.state.TakeStirredLockWaits() {
 		for _, w := range waits {
-			if m.state.BoardExists(w.Board) && !m.state.Paused(w.Board) {
+			if m.state.BoardExists(w.Board) && !m.state.Paused(w.Board) && m.state.Steering(w.Board) == nil {
 				x := m.state.BeginTxn(w.Board, nil)
 				board.ServeLockWait(x, w.Number)
 				commitServed(x)
@@ -254,6 +260,11 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 			x.Commit()
 			return r
 		}
+	}
+	if r := board.PutOff(x); r != nil && !steer.FetchesCounts(x) {
+		board.LeaveClosedUnchanged(x)
+		x.Commit()
+		return r
 	}
 	r := m.try(x, c)
 	if c.GetWorkBatch() != nil && board.Took(c, r) {
@@ -341,15 +352,18 @@ func (m *machine) conclude(x *state.Txn, c *boardpb.Command, r *boardpb.Result, 
 	case full:
 		board.DeclineAfterComplete(x, o, r)
 	default:
-		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
+		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0 || x.Unsettled())
 	}
 	files.Wake(x)
 	return r
 }
 
 // dispatch finds the package that has the operation's function, and runs it.
-func dispatch(x *state.Txn, c *boardpb.Command) *boardpb.Result {
-	if o := c.GetTxn(); o != nil {
+func dispatch(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
+	if o := c.GetTxn(); o != nil && x.AtLevel(state.Level4) && board.ReadsStatuses(x) { // it must see what its earlier operations did
+		x.Budget().Unbounded(func() { r = board.Txn(x, o, inTxn) })
+		return r
+	} else if o != nil {
 		return board.Txn(x, o, inTxn)
 	}
 	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply, steer.Apply); r != nil {

@@ -59,7 +59,7 @@ func (m *machine) workStep(c *boardpb.Command) *boardpb.Result {
 func (m *machine) tryStep(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	defer recovered(x, &r)
 	full := m.steps.Full()
-	if o := c.GetClaimNext(); o != nil && full {
+	if o := c.GetClaimNext(); o != nil && (full || x.Unsettled()) {
 		return board.AnswerFull(o)
 	}
 	return m.conclude(x, c, m.steps.Run(x), full)

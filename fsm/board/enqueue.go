@@ -39,6 +39,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	tally := &boardpb.Tally{}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: tally}
 	progress := progressOf(x, o.Backlog)
+	var waiting []string // the posted items that wait for others
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
 		exists, row := itemExists(x, item.Key), o.Backlog.GetOffset()+uint64(i)
@@ -62,7 +63,9 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			r = existsAlready(x, item.Key)
 		default:
 			r = postItem(x, item, progress.expectedDependents(x, item, row))
-			progress.mark(row, true)
+			if progress.mark(row, true); len(item.Needs)+len(item.After) > 0 {
+				waiting = append(waiting, item.Key)
+			}
 		}
 		if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 			r.FailedOp = new(uint32(i))
@@ -72,8 +75,27 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		out.Key, out.Version = r.Key, r.Version
 		x.ReuseResult(r)
 	}
+	if r := refusePostedCycle(x, o, waiting); r != nil {
+		return r
+	}
 	progress.save(x, len(o.Items))
 	return out
+}
+
+// refusePostedCycle blames a cycle on the last of its items that the command has posted, or returns nil.
+func refusePostedCycle(x *state.Txn, o *boardpb.Enqueue, posted []string) *boardpb.Result {
+	if len(posted) == 0 || !x.AtLevel(state.Level4) {
+		return nil
+	}
+	cycle := x.CycleAmong(posted)
+	for _, key := range slices.Backward(posted) {
+		if at := slices.Index(cycle, key); at >= 0 {
+			r := RefuseCycle(slices.Concat(cycle[at:], cycle[:at]))
+			r.FailedOp = new(uint32(slices.IndexFunc(o.Items, func(item *boardpb.Item) bool { return item.Key == key })))
+			return r
+		}
+	}
+	return nil
 }
 
 // keepExisting leaves the i-th item of an Enqueue as the board has it, and counts it.
@@ -134,37 +156,19 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 		return fullBoard(x, item.Key, need)
 	}
 	l := state.CloneLease(x.Lease(item.Key))
-	l.Priority, l.Needs, l.ExpectedDependents = item.Priority, item.Needs, expectedDependents
-	l.Assignee = item.Assignee
+	l.Priority, l.Needs, l.Assignee = item.Priority, item.Needs, item.Assignee
+	expect(x, l, expectedDependents)
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
 	}
 	x.PutLease(l)
-	if refused := RefuseCycle(new(state.CycleSearch).Cycle(x, l)); refused != nil {
-		return refused
+	if !x.AtLevel(state.Level4) {
+		if refused := RefuseCycle(new(state.CycleSearch).Cycle(x, l)); refused != nil {
+			return refused
+		}
 	}
 	dependentArrived(x, item)
 	return r
-}
-
-// expectDependents keeps an item that was on the board before this list until the list's items need it.
-func expectDependents(x *state.Txn, item *boardpb.Item) {
-	if l := x.Lease(item.Key); l.Posted && l.ExpectedDependents < item.ExpectedDependents {
-		next := state.CloneLease(l)
-		next.ExpectedDependents = item.ExpectedDependents
-		x.PutLease(next)
-	}
-}
-
-// dependentArrived tells the prerequisites of an item that they need not wait for it to be posted.
-func dependentArrived(x *state.Txn, item *boardpb.Item) {
-	for _, key := range slices.Concat(item.Needs, item.After) {
-		if need := x.Lease(key); need.GetExpectedDependents() > 0 {
-			next := state.CloneLease(need)
-			next.ExpectedDependents--
-			x.PutLease(next)
-		}
-	}
 }
 
 func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
@@ -277,6 +281,7 @@ const (
 	fieldBlocked      = "blocked"       // not_ready, timeout: a prerequisite is not done
 	fieldNoItem       = "no_item"       // held: the key was claimed by name, and nobody posted it
 	fieldInput        = "input"         // compacted: the item has lost its input
+	fieldLostNeed     = "lost_need"     // wrong_state: a prerequisite was removed before it was done
 	fieldNeededResult = "needed_result" // wrong_state: the key holds a result that unfinished items need
 )
 
@@ -291,6 +296,9 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldInput && r.Code == boardpb.Code_CODE_COMPACTED:
 		return fmt.Sprintf("%s cannot be reopened, because the board no longer has its input", r.Key),
 			"post the item again with its original value, which restores the input, and then reopen it"
+	case r.Field == fieldLostNeed && r.Code == boardpb.Code_CODE_WRONG_STATE:
+		return fmt.Sprintf("%s cannot run again, because %s was removed before it was done", r.Key, strings.Join(append([]string{"its prerequisite"}, r.Missing...), " ")),
+			lostNeedHint
 	case r.Field == fieldNeededResult && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need the result that it holds: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"

@@ -70,3 +70,15 @@ func SomeOf(keys []string, total uint64) string {
 	}
 	return strings.Join(keys, ", ")
 }
+
+// lostNeed is the prerequisite of an ended item that was removed before it was done, or "". A fork of an earlier
+// rev may still have it.
+func lostNeed(from leaseSource, l *boardpb.Lease) string {
+	if l.LostNeed == 0 || state.IsPrerequisite(from.Lease(l.Needs[l.LostNeed-1]), l) {
+		return ""
+	}
+	return l.Needs[l.LostNeed-1]
+}
+
+// lostNeedHint says how an item can run whose prerequisite was removed before it was done.
+const lostNeedHint = "post the prerequisite again or do without it, then give the item its needs anew: {edit-needs $key}"

@@ -1,9 +1,11 @@
 package board
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -29,7 +31,10 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		walk, consider = x.EntryKeys, p.considerResult
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
-	scanned := 0
+	if !o.DryRun && o.After == "" && (o.State == done || o.Cancelled) {
+		x.EndRun(pattern, x.Wall()-o.OlderThanMs, o.State == done)
+	}
+	scanned, perStep := 0, uint64(cmp.Or(x.Budget().StepItems, state.PurgePerStep))
 	walk(start(pattern, o.After), func(key string) bool {
 		if !strings.HasPrefix(key, pattern.Prefix()) {
 			return false
@@ -38,9 +43,10 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 			return true
 		}
 		if pattern.Match(key) {
+			x.Budget().Spend(budget.Read)
 			consider(key, o)
 		}
-		if scanned++; scanned == state.PurgeScan || p.tally.Purged+p.tally.PurgedResults >= state.PurgePerStep {
+		if scanned++; scanned == state.PurgeScan || p.tally.Purged+p.tally.PurgedResults >= perStep || x.Budget().Spent() {
 			out.Key = key
 		}
 		return out.Key == ""
@@ -50,9 +56,14 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 
 // RemoveExpired removes a bounded number of the done items that their namespaces no longer keep.
 func RemoveExpired(x *state.Txn) {
-	p := purger{x: x, tally: &boardpb.Tally{}}
+	if x.Unsettled() || x.Budget().Spent() { // the deadline stays, so a tick comes back to it
+		return
+	}
+	p := purger{x: x, byRetention: true, tally: &boardpb.Tally{}}
 	for _, key := range x.Expired(state.ExpiredPerStep) {
-		p.removeItem(x.Lease(key), x.Space(key).KeepResults)
+		if p.removeItem(x.Lease(key), x.Space(key).KeepResults); x.Budget().Spent() {
+			return
+		}
 	}
 }
 
@@ -60,9 +71,10 @@ func isOwned(s *state.Space) bool { return s != nil && s.Mode == boardpb.Mode_MO
 
 // purger removes keys and counts them.
 type purger struct {
-	x      *state.Txn
-	dryRun bool
-	tally  *boardpb.Tally
+	x           *state.Txn
+	dryRun      bool
+	byRetention bool
+	tally       *boardpb.Tally
 }
 
 // oldEnough goes by wall time, because that is what the caller sees in listings.
@@ -80,6 +92,7 @@ func (p purger) considerItem(key string, o *boardpb.Purge) {
 	case p.isNeeded(l):
 		p.tally.Needed++
 	default:
+		p.x.Budget().Spend(2 * budget.Change)
 		p.removeItem(l, o.KeepResults)
 	}
 }
@@ -119,7 +132,8 @@ func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {
 	p.tally.Purged++
 	p.remove(l.Key)
 	if !p.dryRun {
-		p.x.CountRemoved(l.Key)
+		p.x.Budget().Spend(budget.Read * len(l.Needs))
+		p.x.CountRemovedItem(l, p.byRetention)
 	}
 }
 

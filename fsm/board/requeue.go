@@ -51,10 +51,14 @@ func requeueOne(x *state.Txn, key string, status boardpb.ItemStatus, generation 
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: l.Generation}
 }
 
-// CheckRequeue refuses to bring back an item that could not run: it has lost its input, or would wait for itself.
+// CheckRequeue refuses to bring back an item that could not run: it has lost its input or a prerequisite, or would
+// wait for itself.
 func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *boardpb.Result {
 	if l.State == done && lostInput(x, l) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key, Field: fieldInput}
+	}
+	if lost := lostNeed(x, l); lost != "" {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldLostNeed, Missing: []string{lost}}
 	}
 	if l.State == free || len(l.Needs)+len(l.After) == 0 || !x.AtLevel(state.Level3) {
 		return nil
@@ -81,7 +85,7 @@ func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 	if x.AtLevel(state.Level3) {
 		next.Retried, next.DelayMs, ev.To = retried(x, l, note), 0, ev.Holder
 	}
-	next.Rev = x.Rev()
+	next.Rev, next.LostNeed = x.Rev(), 0
 	x.PutLease(next)
 	x.Emit(ev)
 }

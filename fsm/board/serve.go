@@ -16,6 +16,9 @@ func ServeChanged(x *state.Txn) (rest []string) {
 	if !x.AtLevel(state.Level3) {
 		return serveFreeKeys(x, x.ChangedLeases())
 	}
+	if x.Unsettled() { // all waits get their turn when it has settled
+		return nil
+	}
 	keys := byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) }))
 	if len(keys) == 0 || DefersServing(x) {
 		return keys

@@ -31,7 +31,7 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 	switch {
 	case l.State == parked:
 		return l
-	case l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+	case l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED, f.board.Unsettled():
 		return nil
 	}
 	type visit struct {

@@ -26,6 +26,9 @@ func expireWait(x *state.Txn, id string) {
 		expireLockWait(x, w)
 		return
 	}
+	if x.Unsettled() { // its item may be among those that are not unblocked yet
+		return
+	}
 	x.As(command(x, w), func() {
 		var r *boardpb.Result
 		if w.Next != nil {

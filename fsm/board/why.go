@@ -132,6 +132,9 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}
 	rows = append(rows, whyWaitedFor(b, l)...)
+	if lost := lostNeed(b, l); lost != "" {
+		rows = append(rows, WhyRow{What: "needs", About: lost + " was removed before it was done, so a retry is refused", Wording: hint.New(lostNeedHint, key)})
+	}
 	if l.ExpectedDependents > 0 {
 		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("rows of a backlog that need it and are not posted yet: %d", l.ExpectedDependents)})
 	}

@@ -1250,6 +1250,67 @@ func (AuditStatus) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
 }
 
+type FollowUp_Kind int32
+
+const (
+	FollowUp_KIND_UNSPECIFIED FollowUp_Kind = 0
+	FollowUp_KIND_STEERING    FollowUp_Kind = 1 // take the further steps of a cancel, retry or edit
+	FollowUp_KIND_COUNT       FollowUp_Kind = 2 // count the items of a new pattern of after
+	FollowUp_KIND_UNMET       FollowUp_Kind = 3 // tell the dependents of an item that it is done, or no longer done
+	FollowUp_KIND_FOLLOWERS   FollowUp_Kind = 4 // block or unblock the items that have an entry in their after
+	FollowUp_KIND_UNLINK      FollowUp_Kind = 5 // tell the prerequisites of an item that it has ended
+	FollowUp_KIND_LOST        FollowUp_Kind = 6 // tell the ended dependents of an item that it was removed before it was done
+)
+
+// Enum value maps for FollowUp_Kind.
+var (
+	FollowUp_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_STEERING",
+		2: "KIND_COUNT",
+		3: "KIND_UNMET",
+		4: "KIND_FOLLOWERS",
+		5: "KIND_UNLINK",
+		6: "KIND_LOST",
+	}
+	FollowUp_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED": 0,
+		"KIND_STEERING":    1,
+		"KIND_COUNT":       2,
+		"KIND_UNMET":       3,
+		"KIND_FOLLOWERS":   4,
+		"KIND_UNLINK":      5,
+		"KIND_LOST":        6,
+	}
+)
+
+func (x FollowUp_Kind) Enum() *FollowUp_Kind {
+	p := new(FollowUp_Kind)
+	*p = x
+	return p
+}
+
+func (x FollowUp_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FollowUp_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_board_proto_enumTypes[15].Descriptor()
+}
+
+func (FollowUp_Kind) Type() protoreflect.EnumType {
+	return &file_fsm_pb_board_proto_enumTypes[15]
+}
+
+func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FollowUp_Kind.Descriptor instead.
+func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106, 0}
+}
+
 // Actor says who a command is from. Only a server fills it in, from a credential.
 type Actor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9956,8 +10017,11 @@ type Lease struct {
 	Retried         *Retried `protobuf:"bytes,45,opt,name=retried,proto3" json:"retried,omitempty"`                                         // until it is done
 	Poster          string   `protobuf:"bytes,46,opt,name=poster,proto3" json:"poster,omitempty"`                                           // who posted it, once somebody else has replaced its input
 	LockFor         string   `protobuf:"bytes,47,opt,name=lock_for,json=lockFor,proto3" json:"lock_for,omitempty"`                          // of a lock on a path: it ends with the lease of this item
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Feature level 4.
+	LostNeed      uint32   `protobuf:"varint,48,opt,name=lost_need,json=lostNeed,proto3" json:"lost_need,omitempty"`              // of a done or cancelled item: which of its needs, from 1, was removed before it was done
+	ExpectedBy    []uint64 `protobuf:"varint,49,rep,packed,name=expected_by,json=expectedBy,proto3" json:"expected_by,omitempty"` // expected_dependents by list: a hash of the list above, and the count in the lower 32 bits
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
@@ -10317,6 +10381,20 @@ func (x *Lease) GetLockFor() string {
 		return x.LockFor
 	}
 	return ""
+}
+
+func (x *Lease) GetLostNeed() uint32 {
+	if x != nil {
+		return x.LostNeed
+	}
+	return 0
+}
+
+func (x *Lease) GetExpectedBy() []uint64 {
+	if x != nil {
+		return x.ExpectedBy
+	}
+	return nil
 }
 
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
@@ -11846,13 +11924,16 @@ func (x *Removed) GetIncomplete() bool {
 
 // RemovedGroup counts the removed items whose keys have so many segments and start with a prefix.
 type RemovedGroup struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Segments      uint32                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
-	Prefix        string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	Whole         bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"` // the prefix is the whole key
-	Count         uint64                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Segments uint32                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
+	Prefix   string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Whole    bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"` // the prefix is the whole key
+	Count    uint64                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	// Feature level 4. When the newest item ended that retention removed, for as long as it counts as a match for after.
+	DoneWallMs      int64 `protobuf:"varint,5,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
+	CancelledWallMs int64 `protobuf:"varint,6,opt,name=cancelled_wall_ms,json=cancelledWallMs,proto3" json:"cancelled_wall_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RemovedGroup) Reset() {
@@ -11913,6 +11994,214 @@ func (x *RemovedGroup) GetCount() uint64 {
 	return 0
 }
 
+func (x *RemovedGroup) GetDoneWallMs() int64 {
+	if x != nil {
+		return x.DoneWallMs
+	}
+	return 0
+}
+
+func (x *RemovedGroup) GetCancelledWallMs() int64 {
+	if x != nil {
+		return x.CancelledWallMs
+	}
+	return 0
+}
+
+// FollowUp is what a change of items has left for later commits (feature level 4).
+type FollowUp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          FollowUp_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=raftboard.board.v1.FollowUp_Kind" json:"kind,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`                                  // the item, or the entry of after
+	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                // the key to go on with
+	Edges         []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                              // unmet: pairs of from and below of the dependents that are out of date; the last may be open
+	Matched       bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                         // followers: they no longer wait for a first match
+	Needs         []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink
+	PostedPos     uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost: the item's place in the order of posting
+	RemovedPos    uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
+	Command       *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowUp) Reset() {
+	*x = FollowUp{}
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowUp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowUp) ProtoMessage() {}
+
+func (x *FollowUp) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
+func (*FollowUp) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *FollowUp) GetKind() FollowUp_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return FollowUp_KIND_UNSPECIFIED
+}
+
+func (x *FollowUp) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FollowUp) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *FollowUp) GetEdges() []string {
+	if x != nil {
+		return x.Edges
+	}
+	return nil
+}
+
+func (x *FollowUp) GetMatched() bool {
+	if x != nil {
+		return x.Matched
+	}
+	return false
+}
+
+func (x *FollowUp) GetNeeds() []string {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+func (x *FollowUp) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
+func (x *FollowUp) GetRemovedPos() uint64 {
+	if x != nil {
+		return x.RemovedPos
+	}
+	return 0
+}
+
+func (x *FollowUp) GetCommand() *Command {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
+// Steered is what a cancel, retry or edit has done since its caller last heard of it (feature level 4).
+type Steered struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`        // the principal, and a hash of the command
+	Told          string                 `protobuf:"bytes,2,opt,name=told,proto3" json:"told,omitempty"`    // the key in the last answer
+	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`    // where the next step begins; "": all are taken
+	Ended         bool                   `protobuf:"varint,4,opt,name=ended,proto3" json:"ended,omitempty"` // the board takes no more of them
+	Tally         *Tally                 `protobuf:"bytes,5,opt,name=tally,proto3" json:"tally,omitempty"`
+	Rev           uint64                 `protobuf:"varint,6,opt,name=rev,proto3" json:"rev,omitempty"` // of the last change
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Steered) Reset() {
+	*x = Steered{}
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Steered) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Steered) ProtoMessage() {}
+
+func (x *Steered) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Steered.ProtoReflect.Descriptor instead.
+func (*Steered) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *Steered) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Steered) GetTold() string {
+	if x != nil {
+		return x.Told
+	}
+	return ""
+}
+
+func (x *Steered) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Steered) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+func (x *Steered) GetTally() *Tally {
+	if x != nil {
+		return x.Tally
+	}
+	return nil
+}
+
+func (x *Steered) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
 // NamespaceCounts are kept, not computed.
 type NamespaceCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11932,7 +12221,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11944,7 +12233,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11957,7 +12246,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -12105,7 +12394,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12117,7 +12406,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12130,7 +12419,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -12611,14 +12900,14 @@ type Tally struct {
 	Dependents     uint64                 `protobuf:"varint,11,opt,name=dependents,proto3" json:"dependents,omitempty"` // other items that were cancelled with them
 	Held           uint64                 `protobuf:"varint,12,opt,name=held,proto3" json:"held,omitempty"`             // cancel: leases that it ended; edit: items that stay as they are because they are held
 	Forbidden      uint64                 `protobuf:"varint,13,opt,name=forbidden,proto3" json:"forbidden,omitempty"`   // items that stay as they are because the caller may not change them
-	Skipped        uint64                 `protobuf:"varint,14,opt,name=skipped,proto3" json:"skipped,omitempty"`       // retry: items that have lost their input, or would wait for themselves
+	Skipped        uint64                 `protobuf:"varint,14,opt,name=skipped,proto3" json:"skipped,omitempty"`       // retry: items that have lost their input or a prerequisite, or would wait for themselves
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12630,7 +12919,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12643,7 +12932,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -12756,7 +13045,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12768,7 +13057,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12781,7 +13070,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Need) GetKey() string {
@@ -12816,7 +13105,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12828,7 +13117,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12841,7 +13130,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -12879,7 +13168,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12891,7 +13180,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12904,7 +13193,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -12981,7 +13270,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12993,7 +13282,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13006,7 +13295,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *BoardHead) GetName() string {
@@ -13235,7 +13524,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13247,7 +13536,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13260,7 +13549,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Execution) GetId() string {
@@ -13325,7 +13614,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13337,7 +13626,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13350,7 +13639,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -13409,7 +13698,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13421,7 +13710,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13434,7 +13723,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -13583,7 +13872,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13595,7 +13884,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13608,7 +13897,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -13650,7 +13939,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13662,7 +13951,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13675,7 +13964,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -13703,7 +13992,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13715,7 +14004,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13728,7 +14017,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -13791,6 +14080,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Spared
 	//	*SnapshotRecord_Removed
 	//	*SnapshotRecord_QueueRule
+	//	*SnapshotRecord_FollowUp
+	//	*SnapshotRecord_Steered
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -13799,7 +14090,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13811,7 +14102,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13824,7 +14115,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -14147,6 +14438,24 @@ func (x *SnapshotRecord) GetQueueRule() *QueueRule {
 	return nil
 }
 
+func (x *SnapshotRecord) GetFollowUp() *FollowUp {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_FollowUp); ok {
+			return x.FollowUp
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetSteered() *Steered {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Steered); ok {
+			return x.Steered
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -14294,6 +14603,14 @@ type SnapshotRecord_QueueRule struct {
 	QueueRule *QueueRule `protobuf:"bytes,74,opt,name=queue_rule,json=queueRule,proto3,oneof"`
 }
 
+type SnapshotRecord_FollowUp struct {
+	FollowUp *FollowUp `protobuf:"bytes,75,opt,name=follow_up,json=followUp,proto3,oneof"`
+}
+
+type SnapshotRecord_Steered struct {
+	Steered *Steered `protobuf:"bytes,76,opt,name=steered,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -14362,6 +14679,10 @@ func (*SnapshotRecord_Removed) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_QueueRule) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_FollowUp) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Steered) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -14376,7 +14697,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14388,7 +14709,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14401,7 +14722,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Job) GetId() uint64 {
@@ -14445,7 +14766,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14457,7 +14778,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14470,7 +14791,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Floor) GetKey() string {
@@ -14505,7 +14826,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14517,7 +14838,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14530,7 +14851,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -14559,7 +14880,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14571,7 +14892,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14584,7 +14905,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -15403,7 +15724,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
 	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
-	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xfd\v\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xbb\f\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -15461,7 +15782,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rtime_limit_ms\x18, \x01(\x03R\vtimeLimitMs\x125\n" +
 	"\aretried\x18- \x01(\v2\x1b.raftboard.board.v1.RetriedR\aretried\x12\x16\n" +
 	"\x06poster\x18. \x01(\tR\x06poster\x12\x19\n" +
-	"\block_for\x18/ \x01(\tR\alockForB\v\n" +
+	"\block_for\x18/ \x01(\tR\alockFor\x12\x1b\n" +
+	"\tlost_need\x180 \x01(\rR\blostNeed\x12\x1f\n" +
+	"\vexpected_by\x181 \x03(\x04R\n" +
+	"expectedByB\v\n" +
 	"\t_priority\"\xe0\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -15640,12 +15964,44 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06groups\x18\x01 \x03(\v2 .raftboard.board.v1.RemovedGroupR\x06groups\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x02 \x01(\bR\n" +
-	"incomplete\"n\n" +
+	"incomplete\"\xbc\x01\n" +
 	"\fRemovedGroup\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\rR\bsegments\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count\"\x89\x02\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count\x12 \n" +
+	"\fdone_wall_ms\x18\x05 \x01(\x03R\n" +
+	"doneWallMs\x12*\n" +
+	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\"\xaa\x03\n" +
+	"\bFollowUp\x125\n" +
+	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\tR\x04from\x12\x14\n" +
+	"\x05edges\x18\x04 \x03(\tR\x05edges\x12\x18\n" +
+	"\amatched\x18\x05 \x01(\bR\amatched\x12\x14\n" +
+	"\x05needs\x18\x06 \x03(\tR\x05needs\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\a \x01(\x04R\tpostedPos\x12\x1f\n" +
+	"\vremoved_pos\x18\b \x01(\x04R\n" +
+	"removedPos\x125\n" +
+	"\acommand\x18\t \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\"\x83\x01\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
+	"\n" +
+	"KIND_COUNT\x10\x02\x12\x0e\n" +
+	"\n" +
+	"KIND_UNMET\x10\x03\x12\x12\n" +
+	"\x0eKIND_FOLLOWERS\x10\x04\x12\x0f\n" +
+	"\vKIND_UNLINK\x10\x05\x12\r\n" +
+	"\tKIND_LOST\x10\x06\"\x9a\x01\n" +
+	"\aSteered\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\tR\x04from\x12\x14\n" +
+	"\x05ended\x18\x04 \x01(\bR\x05ended\x12/\n" +
+	"\x05tally\x18\x05 \x01(\v2\x19.raftboard.board.v1.TallyR\x05tally\x12\x10\n" +
+	"\x03rev\x18\x06 \x01(\x04R\x03rev\"\x89\x02\n" +
 	"\x0fNamespaceCounts\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x12\n" +
@@ -15860,7 +16216,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xd6\x0f\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xcc\x10\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -15903,7 +16259,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06spared\x18H \x01(\v2\x19.raftboard.board.v1.EntryH\x00R\x06spared\x127\n" +
 	"\aremoved\x18I \x01(\v2\x1b.raftboard.board.v1.RemovedH\x00R\aremoved\x12>\n" +
 	"\n" +
-	"queue_rule\x18J \x01(\v2\x1d.raftboard.board.v1.QueueRuleH\x00R\tqueueRule\x12\x12\n" +
+	"queue_rule\x18J \x01(\v2\x1d.raftboard.board.v1.QueueRuleH\x00R\tqueueRule\x12;\n" +
+	"\tfollow_up\x18K \x01(\v2\x1c.raftboard.board.v1.FollowUpH\x00R\bfollowUp\x127\n" +
+	"\asteered\x18L \x01(\v2\x1b.raftboard.board.v1.SteeredH\x00R\asteered\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -16169,8 +16527,8 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_board_proto_rawDescData
 }
 
-var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
+var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 16)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -16187,399 +16545,407 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(Proposed)(0),            // 12: raftboard.board.v1.Proposed
 	(AuditOperation)(0),      // 13: raftboard.board.v1.AuditOperation
 	(AuditStatus)(0),         // 14: raftboard.board.v1.AuditStatus
-	(*Actor)(nil),            // 15: raftboard.board.v1.Actor
-	(*Credential)(nil),       // 16: raftboard.board.v1.Credential
-	(*Stamp)(nil),            // 17: raftboard.board.v1.Stamp
-	(*Batch)(nil),            // 18: raftboard.board.v1.Batch
-	(*Command)(nil),          // 19: raftboard.board.v1.Command
-	(*Hooked)(nil),           // 20: raftboard.board.v1.Hooked
-	(*Lead)(nil),             // 21: raftboard.board.v1.Lead
-	(*Tick)(nil),             // 22: raftboard.board.v1.Tick
-	(*Level)(nil),            // 23: raftboard.board.v1.Level
-	(*NodePut)(nil),          // 24: raftboard.board.v1.NodePut
-	(*NodeDrop)(nil),         // 25: raftboard.board.v1.NodeDrop
-	(*ClusterSet)(nil),       // 26: raftboard.board.v1.ClusterSet
-	(*CredentialPut)(nil),    // 27: raftboard.board.v1.CredentialPut
-	(*CredentialRevoke)(nil), // 28: raftboard.board.v1.CredentialRevoke
-	(*ForgetLanes)(nil),      // 29: raftboard.board.v1.ForgetLanes
-	(*BoardCreate)(nil),      // 30: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 31: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 32: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 33: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 34: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 35: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 36: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 37: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 38: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 39: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 40: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 41: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 42: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 43: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 44: raftboard.board.v1.Set
-	(*Append)(nil),           // 45: raftboard.board.v1.Append
-	(*Delete)(nil),           // 46: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 47: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 48: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 49: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 50: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 51: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 52: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 53: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 54: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 55: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 56: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 57: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 58: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 59: raftboard.board.v1.Release
-	(*Complete)(nil),         // 60: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 61: raftboard.board.v1.Fail
-	(*WorkBatch)(nil),        // 62: raftboard.board.v1.WorkBatch
-	(*WorkStep)(nil),         // 63: raftboard.board.v1.WorkStep
-	(*Reopen)(nil),           // 64: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 65: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 66: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 67: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 68: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 69: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 70: raftboard.board.v1.Purge
-	(*Selection)(nil),        // 71: raftboard.board.v1.Selection
-	(*CancelItems)(nil),      // 72: raftboard.board.v1.CancelItems
-	(*RetryItems)(nil),       // 73: raftboard.board.v1.RetryItems
-	(*EditItems)(nil),        // 74: raftboard.board.v1.EditItems
-	(*KeyList)(nil),          // 75: raftboard.board.v1.KeyList
-	(*QueueSet)(nil),         // 76: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 77: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 78: raftboard.board.v1.QueueRule
-	(*Grants)(nil),           // 79: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 80: raftboard.board.v1.Retried
-	(*LockPaths)(nil),        // 81: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 82: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 83: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 84: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 85: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 86: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 87: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 88: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 89: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 90: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 91: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 92: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 93: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 94: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 95: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 96: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 97: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 98: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 99: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 100: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 101: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 102: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 103: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 104: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 105: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 106: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 107: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 108: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 109: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 110: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 111: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 112: raftboard.board.v1.Kept
-	(*Event)(nil),            // 113: raftboard.board.v1.Event
-	(*Node)(nil),             // 114: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 115: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 116: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 117: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 118: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 119: raftboard.board.v1.Removed
-	(*RemovedGroup)(nil),     // 120: raftboard.board.v1.RemovedGroup
-	(*NamespaceCounts)(nil),  // 121: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 122: raftboard.board.v1.Result
-	(*Tally)(nil),            // 123: raftboard.board.v1.Tally
-	(*Need)(nil),             // 124: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 125: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 126: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 127: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 128: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 129: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 130: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 131: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 132: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 133: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 134: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 135: raftboard.board.v1.Job
-	(*Floor)(nil),            // 136: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 137: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 138: raftboard.board.v1.Wording
-	(*Post)(nil),             // 139: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 140: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 141: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 142: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 143: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 144: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 145: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 146: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 147: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 148: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 149: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 150: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 151: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 152: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 153: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 154: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 155: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 156: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 157: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 158: raftboard.board.v1.MarkRead
-	(*FileSettings)(nil),     // 159: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 160: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 161: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 162: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 163: raftboard.board.v1.Watermark
-	(*File)(nil),             // 164: raftboard.board.v1.File
-	(*FileChange)(nil),       // 165: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 166: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 167: raftboard.board.v1.Member
+	(FollowUp_Kind)(0),       // 15: raftboard.board.v1.FollowUp.Kind
+	(*Actor)(nil),            // 16: raftboard.board.v1.Actor
+	(*Credential)(nil),       // 17: raftboard.board.v1.Credential
+	(*Stamp)(nil),            // 18: raftboard.board.v1.Stamp
+	(*Batch)(nil),            // 19: raftboard.board.v1.Batch
+	(*Command)(nil),          // 20: raftboard.board.v1.Command
+	(*Hooked)(nil),           // 21: raftboard.board.v1.Hooked
+	(*Lead)(nil),             // 22: raftboard.board.v1.Lead
+	(*Tick)(nil),             // 23: raftboard.board.v1.Tick
+	(*Level)(nil),            // 24: raftboard.board.v1.Level
+	(*NodePut)(nil),          // 25: raftboard.board.v1.NodePut
+	(*NodeDrop)(nil),         // 26: raftboard.board.v1.NodeDrop
+	(*ClusterSet)(nil),       // 27: raftboard.board.v1.ClusterSet
+	(*CredentialPut)(nil),    // 28: raftboard.board.v1.CredentialPut
+	(*CredentialRevoke)(nil), // 29: raftboard.board.v1.CredentialRevoke
+	(*ForgetLanes)(nil),      // 30: raftboard.board.v1.ForgetLanes
+	(*BoardCreate)(nil),      // 31: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 32: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 33: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 34: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 35: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 36: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 37: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 38: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 39: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 40: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 41: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 42: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 43: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 44: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 45: raftboard.board.v1.Set
+	(*Append)(nil),           // 46: raftboard.board.v1.Append
+	(*Delete)(nil),           // 47: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 48: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 49: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 50: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 51: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 52: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 53: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 54: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 55: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 56: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 57: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 58: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 59: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 60: raftboard.board.v1.Release
+	(*Complete)(nil),         // 61: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 62: raftboard.board.v1.Fail
+	(*WorkBatch)(nil),        // 63: raftboard.board.v1.WorkBatch
+	(*WorkStep)(nil),         // 64: raftboard.board.v1.WorkStep
+	(*Reopen)(nil),           // 65: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 66: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 67: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 68: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 69: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 70: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 71: raftboard.board.v1.Purge
+	(*Selection)(nil),        // 72: raftboard.board.v1.Selection
+	(*CancelItems)(nil),      // 73: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 74: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 75: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 76: raftboard.board.v1.KeyList
+	(*QueueSet)(nil),         // 77: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 78: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 79: raftboard.board.v1.QueueRule
+	(*Grants)(nil),           // 80: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 81: raftboard.board.v1.Retried
+	(*LockPaths)(nil),        // 82: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 83: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 84: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 85: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 86: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 87: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 88: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 89: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 90: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 91: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 92: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 93: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 94: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 95: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 96: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 97: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 98: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 99: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 100: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 101: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 102: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 103: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 104: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 105: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 106: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 107: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 108: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 109: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 110: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 111: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 112: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 113: raftboard.board.v1.Kept
+	(*Event)(nil),            // 114: raftboard.board.v1.Event
+	(*Node)(nil),             // 115: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 116: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 117: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 118: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 119: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 120: raftboard.board.v1.Removed
+	(*RemovedGroup)(nil),     // 121: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 122: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 123: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 124: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 125: raftboard.board.v1.Result
+	(*Tally)(nil),            // 126: raftboard.board.v1.Tally
+	(*Need)(nil),             // 127: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 128: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 129: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 130: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 131: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 132: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 133: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 134: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 135: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 136: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 137: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 138: raftboard.board.v1.Job
+	(*Floor)(nil),            // 139: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 140: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 141: raftboard.board.v1.Wording
+	(*Post)(nil),             // 142: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 143: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 144: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 145: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 146: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 147: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 148: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 149: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 150: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 151: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 152: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 153: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 154: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 155: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 156: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 157: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 158: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 159: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 160: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 161: raftboard.board.v1.MarkRead
+	(*FileSettings)(nil),     // 162: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 163: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 164: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 165: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 166: raftboard.board.v1.Watermark
+	(*File)(nil),             // 167: raftboard.board.v1.File
+	(*FileChange)(nil),       // 168: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 169: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 170: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
 	0,   // 1: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
-	17,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
-	19,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
-	15,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	20,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	21,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	22,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	23,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	24,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	25,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	26,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	30,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	31,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	32,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	33,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	34,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	35,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	36,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	37,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	27,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	28,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	29,  // 22: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	39,  // 23: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	42,  // 24: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	43,  // 25: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	38,  // 26: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	44,  // 27: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	45,  // 28: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	46,  // 29: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	50,  // 30: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	54,  // 31: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	51,  // 32: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	52,  // 33: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	55,  // 34: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 35: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	58,  // 36: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	59,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	60,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	64,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	65,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	66,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	57,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	67,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	70,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	84,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	88,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	89,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	90,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	91,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	92,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	93,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	94,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	95,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	139, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	140, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	141, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	142, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	143, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	144, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	145, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	146, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	147, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	148, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	149, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	150, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	151, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	152, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	153, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	154, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	155, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	156, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	157, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	72,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	73,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	74,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	76,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	81,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	82,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	158, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	62,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	114, // 82: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	16,  // 83: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	100, // 84: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	100, // 85: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	40,  // 86: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	41,  // 87: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 88: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 89: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 90: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 91: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 92: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	41,  // 93: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 94: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	45,  // 95: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	46,  // 96: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	55,  // 97: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 98: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	60,  // 99: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 100: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	91,  // 101: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	139, // 102: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	147, // 103: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	148, // 104: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	149, // 105: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	150, // 106: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	151, // 107: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	152, // 108: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	47,  // 109: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	49,  // 110: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	53,  // 111: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	56,  // 112: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	63,  // 113: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	60,  // 114: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 115: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	59,  // 116: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	56,  // 117: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	68,  // 118: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	69,  // 119: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	41,  // 120: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	18,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
+	20,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
+	16,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
+	21,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	22,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	23,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	24,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	25,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	26,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	27,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	31,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	32,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	33,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	34,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	35,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	36,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	37,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	38,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	28,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	29,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	30,  // 22: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	40,  // 23: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	43,  // 24: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	44,  // 25: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	39,  // 26: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	45,  // 27: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	46,  // 28: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	47,  // 29: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	51,  // 30: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	55,  // 31: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	52,  // 32: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	53,  // 33: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	56,  // 34: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	57,  // 35: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	59,  // 36: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	60,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	61,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	62,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	65,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	66,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	67,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	58,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	68,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	71,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	85,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	89,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	90,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	91,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	92,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	93,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	94,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	95,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	96,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	142, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	143, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	144, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	145, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	146, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	147, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	148, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	149, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	150, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	151, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	152, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	153, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	154, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	155, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	156, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	157, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	158, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	159, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	160, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	73,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	74,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	75,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	77,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	82,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	83,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	161, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	63,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	115, // 82: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	17,  // 83: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	101, // 84: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	101, // 85: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	41,  // 86: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	42,  // 87: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	42,  // 88: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	42,  // 89: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	42,  // 90: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	42,  // 91: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	49,  // 92: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	42,  // 93: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 94: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	46,  // 95: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	47,  // 96: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	56,  // 97: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 98: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	61,  // 99: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	62,  // 100: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	92,  // 101: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	142, // 102: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	150, // 103: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	151, // 104: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	152, // 105: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	153, // 106: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	154, // 107: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	155, // 108: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	48,  // 109: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	50,  // 110: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	54,  // 111: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	57,  // 112: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	64,  // 113: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	61,  // 114: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	62,  // 115: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	60,  // 116: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	57,  // 117: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	69,  // 118: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	70,  // 119: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	42,  // 120: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
 	4,   // 121: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	6,   // 122: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	71,  // 123: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	71,  // 124: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	71,  // 125: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 126: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	75,  // 127: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	77,  // 128: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	77,  // 129: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	79,  // 130: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	41,  // 131: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	85,  // 132: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	86,  // 133: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	87,  // 134: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 135: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	87,  // 136: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	72,  // 123: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	72,  // 124: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	72,  // 125: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	76,  // 126: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	76,  // 127: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	78,  // 128: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	78,  // 129: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	80,  // 130: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	42,  // 131: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	86,  // 132: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	87,  // 133: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	88,  // 134: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	42,  // 135: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	88,  // 136: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
 	1,   // 137: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
 	2,   // 138: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	86,  // 139: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	87,  // 140: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	87,  // 139: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	88,  // 140: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	3,   // 141: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	99,  // 142: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	159, // 143: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	100, // 142: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	162, // 143: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	9,   // 144: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 145: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	104, // 146: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	102, // 147: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	42,  // 145: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	105, // 146: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	103, // 147: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
 	5,   // 148: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
 	4,   // 149: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
 	5,   // 150: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	107, // 151: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	80,  // 152: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	108, // 151: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	81,  // 152: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
 	5,   // 153: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
 	7,   // 154: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	109, // 155: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 156: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 157: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	155, // 158: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	81,  // 159: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	110, // 155: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	56,  // 156: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	57,  // 157: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	158, // 158: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	82,  // 159: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
 	10,  // 160: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	11,  // 161: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
 	8,   // 162: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
 	9,   // 163: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
 	5,   // 164: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
 	11,  // 165: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	115, // 166: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	114, // 167: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 168: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	69,  // 169: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	120, // 170: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	10,  // 171: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 172: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	138, // 173: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	107, // 174: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	121, // 175: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	109, // 176: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	125, // 177: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	122, // 178: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 179: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	123, // 180: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	124, // 181: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	109, // 182: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 183: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	80,  // 184: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	83,  // 185: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	160, // 186: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 187: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 188: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	116, // 189: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	100, // 190: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	117, // 191: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	161, // 192: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	96,  // 193: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	97,  // 194: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 195: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 196: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	133, // 197: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	127, // 198: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	101, // 199: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	108, // 200: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	110, // 201: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	112, // 202: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	113, // 203: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	132, // 204: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	137, // 205: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	131, // 206: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	102, // 207: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	103, // 208: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	105, // 209: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	118, // 210: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	136, // 211: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 212: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	96,  // 213: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	97,  // 214: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	98,  // 215: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	130, // 216: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	129, // 217: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	96,  // 218: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	128, // 219: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	111, // 220: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	162, // 221: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	163, // 222: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	164, // 223: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	165, // 224: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	166, // 225: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	167, // 226: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	135, // 227: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	101, // 228: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	119, // 229: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	78,  // 230: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	19,  // 231: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	116, // 232: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	233, // [233:233] is the sub-list for method output_type
-	233, // [233:233] is the sub-list for method input_type
-	233, // [233:233] is the sub-list for extension type_name
-	233, // [233:233] is the sub-list for extension extendee
-	0,   // [0:233] is the sub-list for field type_name
+	116, // 166: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	115, // 167: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	17,  // 168: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	70,  // 169: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	121, // 170: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	15,  // 171: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	20,  // 172: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	126, // 173: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	10,  // 174: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 175: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	141, // 176: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	108, // 177: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	124, // 178: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	110, // 179: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	128, // 180: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	125, // 181: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 182: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	126, // 183: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	127, // 184: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	110, // 185: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 186: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	81,  // 187: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	84,  // 188: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	163, // 189: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 190: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 191: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	117, // 192: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	101, // 193: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	118, // 194: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	164, // 195: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	97,  // 196: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	98,  // 197: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 198: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 199: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	136, // 200: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	130, // 201: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	102, // 202: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	109, // 203: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	111, // 204: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	113, // 205: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	114, // 206: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	135, // 207: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	140, // 208: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	134, // 209: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	103, // 210: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	104, // 211: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	106, // 212: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	119, // 213: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	139, // 214: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	37,  // 215: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	97,  // 216: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	98,  // 217: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	99,  // 218: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	133, // 219: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	132, // 220: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	97,  // 221: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	131, // 222: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	112, // 223: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	165, // 224: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	166, // 225: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	167, // 226: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	168, // 227: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	169, // 228: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	170, // 229: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	138, // 230: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	102, // 231: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	120, // 232: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	79,  // 233: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	122, // 234: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	123, // 235: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	20,  // 236: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	117, // 237: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	238, // [238:238] is the sub-list for method output_type
+	238, // [238:238] is the sub-list for method input_type
+	238, // [238:238] is the sub-list for extension type_name
+	238, // [238:238] is the sub-list for extension extendee
+	0,   // [0:238] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -16714,8 +17080,8 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[79].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[107].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[119].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[109].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[121].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -16750,14 +17116,16 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_Spared)(nil),
 		(*SnapshotRecord_Removed)(nil),
 		(*SnapshotRecord_QueueRule)(nil),
+		(*SnapshotRecord_FollowUp)(nil),
+		(*SnapshotRecord_Steered)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
-			NumEnums:      15,
-			NumMessages:   124,
+			NumEnums:      16,
+			NumMessages:   126,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

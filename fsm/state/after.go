@@ -10,7 +10,7 @@ import (
 
 // An item may come after others, which it names by keys and patterns. It is then their follower. The board counts
 // the items of each such entry, and PutLease blocks or unblocks the followers in the commit that changes a count
-// from or to zero.
+// from or to zero, or leaves a follow-up that does.
 
 // afterGroup counts the items that one entry of after covers.
 type afterGroup struct {
@@ -19,6 +19,11 @@ type afterGroup struct {
 	counts    afterCounts
 	staged    afterCounts // what the Txn adds to them
 	touched   bool        // it is in Txn.groups
+
+	// While a follow-up counts the items, no decision may use the counts: they differ from node to node.
+	uncounted    bool // valid while the group is touched
+	partial      bool // this node has counted only the keys before countedBelow
+	countedBelow string
 }
 
 type afterCounts struct{ items, pending int }
@@ -43,7 +48,9 @@ func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 	}
 }
 
-func (g *afterGroup) busy() bool { return g.counts.pending+g.staged.pending > 0 }
+func (g *afterGroup) busy() bool { return g.uncounted || g.counts.pending+g.staged.pending > 0 }
+
+func (g *afterGroup) matched() bool { return !g.uncounted && g.counts.items+g.staged.items > 0 }
 
 // activeAfter are the entries that an item follows until it has ended.
 func activeAfter(l *boardpb.Lease) []string {
@@ -69,7 +76,7 @@ func (b *board) afterGroup(entry string) (g *afterGroup, made bool) {
 }
 
 func (x *Txn) afterGroup(entry string) *afterGroup {
-	g, made := x.b.afterGroup(entry)
+	g, made := x.findGroup(entry)
 	x.touchGroup(g)
 	if !made {
 		return g
@@ -87,9 +94,25 @@ func (x *Txn) afterGroup(entry string) *afterGroup {
 	return g
 }
 
+// findGroup is board.afterGroup within the budget of the entry.
+func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
+	if !x.AtLevel(Level4) || !strings.Contains(entry, "*") {
+		return x.b.afterGroup(entry)
+	}
+	p, _ := ParsePattern(entry)
+	if g = x.b.after.groups.get(p); g != nil && (g.followers > 0 || g.touched) {
+		return g, false
+	}
+	if g != nil { // a node that has loaded a snapshot lacks it, and all must spend the same
+		x.b.after.groups.remove(p)
+	}
+	return x.newGroup(p), true
+}
+
 func (x *Txn) touchGroup(g *afterGroup) {
 	if !g.touched {
 		g.touched, x.groups, x.groupsOf = true, append(x.groups, g), x.b
+		g.uncounted = x.followUp(countLeft, g.pattern.text) != nil
 	}
 }
 
@@ -121,8 +144,8 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 			x.afterGroup(entry) // the commit needs the new ones, and drops the old ones that nobody follows
 		}
 		for _, g := range x.groupsMatching(l.Key) {
-			wasBusy := g.busy()
 			x.touchGroup(g)
+			wasBusy := g.busy()
 			g.count(&g.staged, old, -1)
 			g.count(&g.staged, l, +1)
 			if planted.Bug("M51") && !wasBusy && g.counts.items > 0 { // the bug: once ready, always ready
@@ -135,6 +158,8 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 		if len(activeAfter(l)) > 0 {
 			x.rewire(l)
 		}
+	} else if x.steering {
+		return nil // a follow-up looks at it, if anything that it comes after has changed
 	}
 	if edited {
 		l.Unmatched = x.neverMatched(l.After) &^ matchedBefore(old, l.After)
@@ -144,7 +169,7 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 	l.Awaiting, l.Unmatched = x.awaits(l)
 	// A fork of an earlier rev can count Awaiting anew, but not Unmatched.
 	if l.Unmatched != old.GetUnmatched() || l.Awaiting != old.GetAwaiting() && l.Status() != old.Status() {
-		l.Rev = x.Rev()
+		l.Rev = x.changeRev()
 	}
 	return flipped
 }
@@ -160,12 +185,10 @@ func Patterns(after []string, each func(entry string, bit uint32)) {
 	}
 }
 
-// neverMatched marks the patterns of which the board has not removed an item. awaits unmarks those that have one.
+// neverMatched marks the patterns that no removed item matches. awaits unmarks those that have one.
 func (x *Txn) neverMatched(after []string) (bits uint32) {
-	removed, _ := lookup(x, removedTable, removedKey)
 	Patterns(after, func(entry string, bit uint32) {
-		p := x.afterGroup(entry).pattern
-		if !slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool { return p.Covers(groupPattern(g)) }) {
+		if !x.matchesRemoved(x.afterGroup(entry).pattern) {
 			bits |= bit
 		}
 	})
@@ -191,7 +214,7 @@ func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 	}
 	Patterns(l.After, func(entry string, bit uint32) {
 		g := x.afterGroup(entry)
-		if g.counts.items+g.staged.items > 0 {
+		if g.matched() {
 			unmatched &^= bit
 		}
 		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern)
@@ -203,6 +226,9 @@ func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 // updateFollowers blocks or unblocks the followers of some entries.
 func (x *Txn) updateFollowers(entries []string) {
 	for _, entry := range entries {
+		if x.postponesFollowers(entry, false) {
+			continue
+		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {
 			x.updateFollower(l, l.Unmatched)
 			return true
@@ -247,18 +273,30 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		if p.Literal() || !p.Overlaps(queue) {
 			return
 		}
+		noneWillCome := finished && queue.Covers(p)
+		if x.postponesFollowers(entry, noneWillCome) {
+			matched = matched || noneWillCome && !x.afterGroup(entry).matched()
+			return
+		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {
-			unmatched := l.Unmatched
-			Patterns(l.After, func(other string, bit uint32) {
-				if finished && other == entry && queue.Covers(p) && unmatched&bit != 0 {
-					unmatched, matched = unmatched&^bit, true
-				}
-			})
+			unmatched := unmatchedWithout(l, entry, noneWillCome)
+			matched = matched || unmatched != l.Unmatched
 			x.updateFollower(l, unmatched)
 			return true
 		})
 	})
 	return matched
+}
+
+// unmatchedWithout is Unmatched of an item, without the bit of an entry if that counts as matched.
+func unmatchedWithout(l *boardpb.Lease, entry string, matched bool) uint32 {
+	unmatched := l.Unmatched
+	Patterns(l.After, func(other string, bit uint32) {
+		if matched && other == entry {
+			unmatched &^= bit
+		}
+	})
+	return unmatched
 }
 
 // RecountAfter corrects Awaiting in a fork, which has the items of an earlier rev and the rules of today.
@@ -268,7 +306,11 @@ func (x *Txn) RecountAfter() {
 
 // countForFollowers follows a committed change of a lease.
 func (b *board) countForFollowers(l *boardpb.Lease, sign int) {
-	b.after.groups.matching(l.Key, func(g *afterGroup) { g.count(&g.counts, l, sign) })
+	b.after.groups.matching(l.Key, func(g *afterGroup) {
+		if !g.partial || l.Key < g.countedBelow {
+			g.count(&g.counts, l, sign)
+		}
+	})
 }
 
 // followAfter keeps the index from entries to their followers.

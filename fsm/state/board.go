@@ -63,18 +63,19 @@ type board struct {
 
 	loopsByName links // see placeAmongLoops
 
-	endedLoops btree.Set[string] // check time, loop: the order in which they give way
-	queues     []readyQueue      // by namespace
-	patterns   patternQueues
-	statuses   statusIndex
-	rules      patternMap[*ruleIndex]
-	after      afterIndex
-	neededBy   links
-	followers  links
-	locks      links           // on paths: by holder, then loop NUL item NUL key
-	sentBack   links           // by worker, then rev and key
-	expiring   []expiringItems // by namespace
-	retention  Deadline        // when the next of those goes; zero: never
+	endedLoops   btree.Set[string] // check time, loop: the order in which they give way
+	queues       []readyQueue      // by namespace
+	patterns     patternQueues
+	statuses     statusIndex
+	rules        patternMap[*ruleIndex]
+	after        afterIndex
+	neededBy     links
+	onceNeededBy links // the same for dependents that are done or cancelled
+	followers    links
+	locks        links           // on paths: by holder, then loop NUL item NUL key
+	sentBack     links           // by worker, then rev and key
+	expiring     []expiringItems // by namespace
+	retention    Deadline        // when the next of those goes; zero: never
 }
 
 // head holds the numbers of a board. A Txn works on a copy.

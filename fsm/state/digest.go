@@ -240,6 +240,11 @@ func (e *encoder) writeSteering(v *boardpb.Lease) {
 	}
 	e.textField(46, v.Poster)
 	e.textField(47, v.LockFor)
+	e.added(48, uint64(v.LostNeed))
+	if len(v.ExpectedBy) > 0 {
+		e.u64(49)
+		e.u64s(v.ExpectedBy)
+	}
 }
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {

@@ -105,7 +105,11 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 }
 
 // constant: the same for feature level 4.
-var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{}
+var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"Lease":          48,
+	"RemovedGroup":   5,
+	"SnapshotRecord": 75,
+}
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {

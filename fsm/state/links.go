@@ -27,6 +27,14 @@ func (s *links) remove(head, key string) {
 	s.published = nil
 }
 
+func (s *links) has(head string) (found bool) {
+	eachPair(&s.pairs, head+"\x00", func(_, _ string) bool {
+		found = true
+		return false
+	})
+	return found
+}
+
 func (s *links) publish() *btree.Set[string] {
 	if s.published == nil && s.pairs.Len() > 0 {
 		s.published = s.pairs.Copy()
@@ -147,73 +155,4 @@ func CheckAfter(after []string) string {
 		return fmt.Sprintf("%d patterns, at most %d", patterns, MaxAfterPatterns)
 	}
 	return ""
-}
-
-// CycleSearch finds out whether items would wait for themselves.
-type CycleSearch struct {
-	// ThroughParked also follows the needs of parked items, which otherwise count when those are retried.
-	ThroughParked bool
-	// SameWaits says that all items of this search get the same new needs, so what is clear for one is for all.
-	SameWaits bool
-	// Work counts the items that the search has looked at.
-	Work int
-
-	waitsFor map[string]string // by the key of an item that was reached: the item that it waits for
-}
-
-// Cycle returns the keys of a cycle through l, each of which waits for the next, or nil. l need not be staged.
-// It searches from l to the items that wait for it, which are few for a new item.
-func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
-	if l.Dependents == 0 && x.b.after.groups.empty() {
-		return nil
-	}
-	needs, after := map[string]bool{}, patternMap[Pattern]{}
-	for _, key := range l.Needs {
-		if need := x.Lease(key); IsPrerequisite(need, l) && len(activeNeeds(need))+len(activeAfter(need)) > 0 {
-			needs[key] = true
-		}
-	}
-	for _, entry := range l.After {
-		p, _ := ParsePattern(entry)
-		after.add(p, p)
-	}
-	if len(needs) == 0 && after.empty() {
-		return nil
-	}
-	if s.waitsFor == nil || !s.SameWaits {
-		s.waitsFor = map[string]string{}
-	}
-	for todo := []*boardpb.Lease{l}; len(todo) > 0 && cycle == nil; todo = todo[1:] {
-		x.waitersOf(todo[0], func(w *boardpb.Lease) bool {
-			if s.Work++; w.Key == l.Key || s.waitsFor[w.Key] != "" || !w.Pending() && !s.ThroughParked {
-				return true
-			}
-			s.waitsFor[w.Key] = todo[0].Key
-			closes := needs[w.Key]
-			after.matching(w.Key, func(p Pattern) { closes = closes || w.Pending() && Covers(p, w) })
-			if closes {
-				cycle = []string{l.Key}
-				for key := w.Key; key != l.Key; key = s.waitsFor[key] {
-					cycle = append(cycle, key)
-				}
-			}
-			todo = append(todo, w)
-			return !closes
-		})
-	}
-	return cycle
-}
-
-// waitersOf calls each for the dependents of an item, and for its followers unless it has ended.
-func (x *Txn) waitersOf(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
-	more := true
-	visit := func(w *boardpb.Lease) bool { more = each(w); return more }
-	if l.Dependents > 0 {
-		x.Dependents(l, visit)
-	}
-	for _, g := range x.groupsMatching(l.Key) {
-		if more && l.Pending() && Covers(g.pattern, l) {
-			x.followersOf(g.pattern.text, visit)
-		}
-	}
 }

@@ -4,18 +4,32 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 )
 
 // An item may need other items. While it is unfinished, it counts those that are not done (Unmet), and
 // each of them counts it (Dependents). PutLease keeps both numbers, so every operation that changes an
-// item unblocks or blocks its dependents in the same commit.
+// item unblocks or blocks its dependents in the same commit, or leaves a follow-up that does.
 
 // IsPrerequisite tells whether need, the record under one of the keys that l needs, is still the item
 // that l was posted with. An item posted later under that key is another one. An edit of the needs
 // counts as a new posting.
 func IsPrerequisite(need, l *boardpb.Lease) bool {
-	return need.GetPosted() && need.PostedPos < max(l.PostedPos, l.NeedsPos)
+	return need.GetPosted() && need.PostedPos < needsPos(l)
+}
+
+// needsPos is the place in the order of posting at which an item got its needs.
+func needsPos(l *boardpb.Lease) uint64 { return max(l.PostedPos, l.NeedsPos) }
+
+func postedBefore(l *boardpb.Lease, pos uint64) bool { return l.GetPosted() && l.PostedPos < pos }
+
+// endedNeeds are the needs of an item that is done or cancelled.
+func endedNeeds(l *boardpb.Lease) []string {
+	if len(activeNeeds(l)) > 0 {
+		return nil
+	}
+	return l.GetNeeds()
 }
 
 // activeNeeds are the needs of an item that is neither done nor cancelled.
@@ -39,7 +53,7 @@ func sameNeeds(old, l *boardpb.Lease, list func(*boardpb.Lease) []string) bool {
 
 // ReplaceNeeds gives a copy of an item other needs, which name the items that are on the board now.
 func (x *Txn) ReplaceNeeds(l *boardpb.Lease, needs []string) {
-	l.Needs, l.NeedsPos = needs, x.takeQueuePos()
+	l.Needs, l.NeedsPos, l.LostNeed = needs, x.takeQueuePos(), 0
 }
 
 // linkNeeds counts an item among the dependents of its needs when it is posted or reopened, and takes
@@ -51,7 +65,7 @@ func (x *Txn) linkNeeds(old, l *boardpb.Lease) {
 	if sameNeeds(old, l, activeNeeds) {
 		return
 	}
-	if len(activeNeeds(old)) > 0 {
+	if len(activeNeeds(old)) > 0 && !x.postponesUnlink(old) {
 		x.addDependent(old, -1)
 	}
 	if len(activeNeeds(l)) > 0 {
@@ -68,9 +82,10 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 		if !IsPrerequisite(need, l) {
 			continue
 		}
-		if !isDone(need) {
+		if isDone(need) == outdated(x.followUp(unmetLeft, key), l.Key) {
 			unmet++
 		}
+		x.s.budget.Spend(budget.Change)
 		next := CloneLease(need)
 		next.Dependents += uint32(n)
 		x.PutLease(next)
@@ -80,23 +95,27 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 
 // updateDependents tells the dependents of an item that it is done, or no longer done.
 func (x *Txn) updateDependents(old, l *boardpb.Lease) {
-	if l.Dependents == 0 || isDone(old) == isDone(l) {
+	if l.Dependents == 0 || isDone(old) == isDone(l) || x.AtLevel(Level4) && x.postponesUnmet(l) {
 		return
 	}
 	leaseTable.staged(x).reserve(int(l.Dependents))
 	x.Dependents(l, func(dependent *boardpb.Lease) bool {
 		next := CloneLease(dependent)
-		if isDone(l) {
-			next.Unmet--
-		} else {
-			next.Unmet++
-		}
-		if next.Status() != dependent.Status() {
+		if countUnmet(next, l); next.Status() != dependent.Status() {
 			next.Rev = x.Rev()
 		}
 		x.PutLease(next)
 		return true
 	})
+}
+
+// countUnmet tells a copy of a dependent that its prerequisite has become what it is now.
+func countUnmet(dependent, need *boardpb.Lease) {
+	if isDone(need) {
+		dependent.Unmet--
+	} else {
+		dependent.Unmet++
+	}
 }
 
 // sameUntriedItem tells whether two states of a lease are of one item that nobody has claimed yet. Its key
@@ -144,17 +163,24 @@ func (b *Board) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 	})
 }
 
-// followNeeds keeps the index from prerequisites to their dependents.
+// followNeeds keeps the indexes from prerequisites to their dependents.
 func (b *board) followNeeds(key string, old, l *boardpb.Lease) {
-	if sameNeeds(old, l, activeNeeds) {
+	if len(old.GetNeeds())+len(l.GetNeeds()) > 0 {
+		b.relink(&b.neededBy, activeNeeds, key, old, l)
+		b.relink(&b.onceNeededBy, endedNeeds, key, old, l)
+	}
+}
+
+func (b *board) relink(index *links, list func(*boardpb.Lease) []string, key string, old, l *boardpb.Lease) {
+	if sameNeeds(old, l, list) {
 		return
 	}
-	for _, need := range activeNeeds(old) {
-		b.neededBy.remove(need, key)
+	for _, need := range list(old) {
+		index.remove(need, key)
 	}
-	for _, need := range activeNeeds(l) {
+	for _, need := range list(l) {
 		b.meter.spend(1)
-		b.neededBy.add(need, key)
+		index.add(need, key)
 	}
 }
 
@@ -165,8 +191,16 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		needKey, key, _ := strings.Cut(pair, "\x00")
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++
-			if !isDone(need) {
+			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == outdated(f, key) {
 				unmet[key]++
+			}
+		}
+		return true
+	})
+	followUpTable.on(b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
+		for _, key := range r.newest().Needs {
+			if r.newest().Kind == unlinkLeft && postedBefore(b.lease(key), r.newest().PostedPos) {
+				dependents[key]++
 			}
 		}
 		return true

@@ -77,6 +77,9 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
+	if r.GetFollowUp() != nil {
+		return nil, fmt.Errorf("board %s is in the middle of a change of many items", r.Board)
+	}
 	if isOfJob(r) { // no restore continues one
 		return nil, nil
 	}

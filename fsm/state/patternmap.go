@@ -81,16 +81,20 @@ func (m *patternMap[V]) count(ends patternEnds, n int) {
 	}
 }
 
-// matching calls each for the patterns that match a key, in no fixed order.
-func (m *patternMap[V]) matching(key string, each func(V)) {
+// matching calls each for the patterns that match a key, in no fixed order. It returns how many lookups and
+// comparisons that took.
+func (m *patternMap[V]) matching(key string, each func(V)) (work int) {
 	for _, n := range m.lengths {
 		if n.prefix+n.suffix > len(key) {
 			continue
 		}
-		for _, one := range m.byEnds[patternEnds{key[:n.prefix], key[len(key)-n.suffix:]}] {
+		candidates := m.byEnds[patternEnds{key[:n.prefix], key[len(key)-n.suffix:]}]
+		work += 1 + len(candidates)
+		for _, one := range candidates {
 			if m.meter.spend(1); one.pattern.Match(key) {
 				each(one.value)
 			}
 		}
 	}
+	return work
 }

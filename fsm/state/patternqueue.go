@@ -51,7 +51,7 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 	q := &patternQueue{pattern: p, used: c.clock}
 	b.eachMatching(p, func(l *boardpb.Lease) { q.follow(b.sectionOf(l.Key, l.Assignee), l, +1) })
 	c.clock += q.counts.Ready / patternQueueCopies // large queues bring the next sweep nearer
-	c.sweep(leaseTable.on(b).len())
+	c.sweep(b)
 	q.used = c.clock
 	c.add(q)
 	return q
@@ -68,21 +68,26 @@ func (c *patternQueues) add(q *patternQueue) {
 }
 
 // follow adds a lease record to the queues that match it, or with sign -1 takes it out.
-func (c *patternQueues) follow(in sectionName, l *boardpb.Lease, sign, items int) {
+func (c *patternQueues) follow(in sectionName, l *boardpb.Lease, sign int, b *board) {
 	if len(c.all) == 0 {
 		return
 	}
 	c.byPattern.matching(l.Key, func(q *patternQueue) { q.follow(in, l, sign) })
 	c.clock++
-	c.sweep(items)
+	c.sweep(b)
 }
 
 // sweep now and then drops the idle queues, and the least recently used ones beyond the bounds.
-func (c *patternQueues) sweep(items int) {
+func (c *patternQueues) sweep(b *board) {
 	if c.clock-c.swept < patternQueueIdle && len(c.all) < 2*maxPatternQueues {
 		return
 	}
-	all := c.all
+	all, items := c.all, leaseTable.on(b).len()
+	for _, q := range all {
+		if b.wanted.byPattern.get(q.pattern) != nil { // a claim waits for it, and may be served from it in any entry
+			q.used = c.clock
+		}
+	}
 	slices.SortFunc(all, func(a, b *patternQueue) int { return int(b.used - a.used) })
 	*c = patternQueues{clock: c.clock, swept: c.clock, byPattern: patternMap[*patternQueue]{meter: c.byPattern.meter}}
 	room := patternQueueCopies * items

@@ -87,7 +87,7 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 		r.counts.add(l, sign)
 	}
 	b.queues[space.Number].follow(in, l, sign)
-	b.patterns.follow(in, l, sign, leaseTable.on(b).len())
+	b.patterns.follow(in, l, sign, b)
 	b.countForFollowers(l, sign)
 	switch {
 	case !space.expires(l):
@@ -125,6 +125,8 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
+		l.LostNeed, l.ExpectedBy = 0, nil
+		x.noteLost(old)
 	case !old.GetPosted() && x.AtLevel(Level2):
 		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {

@@ -173,6 +173,9 @@ func (r *reader) steering(l *boardpb.Lease) {
 	if r.has(47) {
 		l.LockFor = r.str()
 	}
+	if l.LostNeed, l.ExpectedBy = uint32(r.added(48)), nil; r.has(49) {
+		l.ExpectedBy = r.u64s()
+	}
 }
 
 func (r *reader) kept(k *boardpb.Kept) {

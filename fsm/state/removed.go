@@ -28,6 +28,14 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 		e.flag(g.Whole)
 		e.u64(g.Count)
 	}
+	for i, g := range v.Groups {
+		if g.DoneWallMs != 0 || g.CancelledWallMs != 0 {
+			e.u64(0) // no group has so few segments
+			e.u64(uint64(i))
+			e.i64(g.DoneWallMs)
+			e.i64(g.CancelledWallMs)
+		}
+	}
 	return e.sum()
 }
 
@@ -40,12 +48,24 @@ func (x *Txn) startCounting() {
 }
 
 // CountRemoved counts an item that this Txn has removed.
-func (x *Txn) CountRemoved(key string) {
+func (x *Txn) CountRemoved(key string) { x.countRemoved(removedKeyGroup(key)) }
+
+func removedKeyGroup(key string) *boardpb.RemovedGroup {
+	return &boardpb.RemovedGroup{Segments: uint32(strings.Count(key, "/") + 1), Prefix: strings.Clone(key), Whole: true, Count: 1}
+}
+
+// absorb adds the items of another group to g.
+func absorb(g, other *boardpb.RemovedGroup) {
+	g.Count += other.Count
+	g.DoneWallMs, g.CancelledWallMs = max(g.DoneWallMs, other.DoneWallMs), max(g.CancelledWallMs, other.CancelledWallMs)
+}
+
+func (x *Txn) countRemoved(one *boardpb.RemovedGroup) {
 	if !x.AtLevel(Level3) {
 		return
 	}
 	old, _ := lookup(x, removedTable, removedKey)
-	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), key), Incomplete: old == nil || old.Incomplete}, false)
+	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), one), Incomplete: old == nil || old.Incomplete}, false)
 }
 
 func compareGroups(a, b *boardpb.RemovedGroup) int {
@@ -57,15 +77,15 @@ func includes(g, other *boardpb.RemovedGroup) bool {
 }
 
 // withRemoved returns a copy of groups that counts one more key. No group includes another.
-func withRemoved(groups []*boardpb.RemovedGroup, key string) []*boardpb.RemovedGroup {
-	one := &boardpb.RemovedGroup{Segments: uint32(strings.Count(key, "/") + 1), Prefix: strings.Clone(key), Whole: true, Count: 1}
+func withRemoved(groups []*boardpb.RemovedGroup, one *boardpb.RemovedGroup) []*boardpb.RemovedGroup {
 	groups = append(make([]*boardpb.RemovedGroup, 0, len(groups)+1), groups...)
 	at, found := slices.BinarySearchFunc(groups, one, compareGroups)
 	if !found && at > 0 && includes(groups[at-1], one) {
 		at, found = at-1, true
 	}
 	if found {
-		one.Prefix, one.Whole, one.Count = groups[at].Prefix, groups[at].Whole, groups[at].Count+1
+		one.Prefix, one.Whole = groups[at].Prefix, groups[at].Whole
+		absorb(one, groups[at])
 		groups[at] = one
 		return groups
 	}
@@ -76,7 +96,7 @@ func withRemoved(groups []*boardpb.RemovedGroup, key string) []*boardpb.RemovedG
 	at = slices.IndexFunc(groups, func(g *boardpb.RemovedGroup) bool { return includes(merged, g) })
 	end := at
 	for ; end < len(groups) && includes(merged, groups[end]); end++ {
-		merged.Count += groups[end].Count
+		absorb(merged, groups[end])
 	}
 	return slices.Replace(groups, at, end, merged)
 }

@@ -120,6 +120,7 @@ func (x *Txn) Remove(key string) (version uint64) {
 	if x.Key(key).Live() {
 		x.head.keys--
 	}
+	x.noteLost(x.Lease(key))
 	x.linkNeeds(x.Lease(key), nil)
 	x.forget(key, x.Rev())
 	x.head.versionFloor = max(x.head.versionFloor, version)

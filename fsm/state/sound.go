@@ -42,6 +42,7 @@ func (b *board) sound() error {
 	s.messages()
 	s.spared()
 	s.removed()
+	s.followUps()
 	s.rules()
 	s.files()
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
@@ -141,7 +142,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 
 func soundOrder(l *boardpb.Lease) bool {
 	distinct := slices.Compact(slices.Sorted(slices.Values(l.Needs)))
-	return within(l.DelayMs) && Priority(l) <= LastPriority && len(l.Needs) <= MaxNeeds && len(distinct) == len(l.Needs) && (l.Posted || len(l.Needs) == 0) &&
+	return int(l.LostNeed) <= len(l.Needs) && within(l.DelayMs) && Priority(l) <= LastPriority && len(l.Needs) <= MaxNeeds && len(distinct) == len(l.Needs) && (l.Posted || len(l.Needs) == 0) &&
 		!slices.ContainsFunc(l.Needs, func(key string) bool { return CheckKey(key) != "" })
 }
 

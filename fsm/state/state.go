@@ -4,6 +4,7 @@ import (
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
 )
@@ -24,8 +25,10 @@ type State struct {
 	digests       []digestAt // of the last entries, oldest first; Views share the array
 	garbage       *garbage
 	meter         *meter
-	preparation   *preparation // of the job
-	forkSource    *published   // what the job forks
+	budget        budget.Entry
+	unsettled     map[string]bool // the boards that have follow-ups
+	preparation   *preparation    // of the job
+	forkSource    *published      // what the job forks
 	isScratch     bool
 	touched       map[string]*board              // since the last publication
 	shown         *btree.Map[string, *published] // what was last published of each board; Views hold copies
@@ -68,6 +71,7 @@ func newState(g *garbage, m *meter) *State {
 		deadlines:   newSchedule(),
 		delays:      newSchedule(),
 		usedUpRates: newSchedule(),
+		unsettled:   map[string]bool{},
 		touched:     map[string]*board{},
 		shown:       btree.NewMap[string, *published](8),
 	}
@@ -219,12 +223,14 @@ func (s *State) DropBoard(name string) {
 	}
 	delete(s.boards, name)
 	delete(s.touched, name)
+	delete(s.unsettled, name)
 	s.shown.Delete(name)
 }
 
 func (s *State) touch(b *board) {
 	s.touched[b.name] = b
 	s.followRetention(b)
+	s.noteFollowUps(b)
 	s.reprice(b)
 	if !b.isStale {
 		b.isStale = true

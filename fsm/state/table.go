@@ -10,14 +10,15 @@ import (
 )
 
 // tableSet has one bit for each table, by its position in the list.
-type tableSet uint32
+type tableSet uint64
 
-const maxTables = 32
+// maxTables may rise to 64. Each publication of a board copies that many indexes.
+const maxTables = 34
 
 // each visits the tables of the set in the order of the list.
 func (s tableSet) each(visit func(anyTable)) {
 	for ; s != 0; s &= s - 1 {
-		visit(tables[bits.TrailingZeros32(uint32(s))])
+		visit(tables[bits.TrailingZeros64(uint64(s))])
 	}
 }
 

@@ -35,4 +35,6 @@ var tables, tableByArm = listTables(
 	plain(sparedTable, "spared", keyOfSpared, (*encoder).spared, descriptor{commit: (*Txn).commitSpared, fork: (*forking).spared}),
 	plain(removedTable, "removed", func(*boardpb.Removed) string { return removedKey }, (*encoder).removed, descriptor{fork: (*forking).removed}),
 	plain(ruleTable, "queue_rule", nil, (*encoder).rule, descriptor{commit: (*Txn).commitRules, load: loadRule, fork: (*forking).rules}),
+	plain(followUpTable, "follow_up", idOfFollowUp, (*encoder).followUp, descriptor{}), // a fork counts its items anew
+	plain(steeredTable, "steered", (*boardpb.Steered).GetId, (*encoder).steered, descriptor{}),
 )

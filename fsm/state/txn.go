@@ -34,6 +34,8 @@ type Txn struct {
 	groups   []*afterGroup // the same for entries of after
 	groupsOf *board        // which has those
 	newLinks newLinks
+	steering bool // see Steer
+	settling bool // it advances follow-ups
 
 	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
 	oldFrom       replaced                   // up to where history was given up for room
@@ -123,7 +125,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 	x := &s.txn
 	x.s, x.b, x.cmd = s, s.boards[boardName], cmd
 	x.Discard()
-	x.unpacked = unpackedLeases{}
+	x.unpacked, x.steering, x.settling = unpackedLeases{}, false, false
 	s.leases.release()
 	s.loops.release()
 	s.usages.release()
@@ -285,7 +287,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 		x.head.liveBytes += leaseOverhead + lockKeyBytes(l.Key)
 	}
 	l.First = old == nil || old.First && old.Rev == l.Rev
-	if l.Rev == x.Rev() {
+	if l.Rev == x.changeRev() {
 		l.Execution = x.head.execution
 	}
 	if was, is := holder(old), holder(l); was != is {

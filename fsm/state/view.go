@@ -22,6 +22,7 @@ type View struct {
 	rateDeadline  int64
 	pending       bool
 	overdue       bool
+	unsettled     bool
 	preparedJob   uint64
 	forkSource    *published
 }
@@ -73,6 +74,9 @@ func (s *State) Publish(last *View) *View {
 	}
 	if d, ok := s.usedUpRates.Min(); ok {
 		v.rateDeadline = d.T
+	}
+	if len(s.unsettled) > 0 {
+		v.overdue, v.unsettled = true, true
 	}
 	if j := s.Job(); j != nil {
 		v.overdue, v.forkSource = true, s.forkSource

@@ -1,8 +1,8 @@
 // Package steer changes work that was posted: it cancels, retries and edits items, and sets the rules of queues.
-// All of it belongs to feature level 3.
+// All of it needs feature level 3.
 //
-// A command on items takes one bounded step through its selection, and its caller sends the next. So no entry
-// of the log holds up other writes for long, and an interrupted run leaves nothing half done.
+// A command on items goes through its selection in bounded steps, so no entry of the log holds up other writes
+// for long. The board takes them all by itself. In a dry run, and at level 3, the caller sends each one.
 //
 // Package board describes and checks these commands, and changes single items. Package state decides what a rule
 // allows and when an item that comes after others is ready, because every commit has to follow those.
@@ -11,5 +11,6 @@
 //
 //	step.go                          a selection, who may change its items, and the bounds of a step
 //	cancel.go, retry.go, edit.go     the three commands on items
+//	carryon.go                       the steps after the first, and their counts
 //	rules.go                         setting a rule, and serving the claims that waited for it
 package steer

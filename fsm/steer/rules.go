@@ -79,7 +79,12 @@ func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []stri
 type Aftermath struct{ eased, finished []state.Pattern }
 
 // AftermathOf looks at a Txn that is about to commit.
-func AftermathOf(x *state.Txn) Aftermath { return Aftermath{x.EasedRules(), x.FinishedRules()} }
+func AftermathOf(x *state.Txn) Aftermath {
+	if x.Unsettled() { // all waits get their turn when it has settled
+		return Aftermath{finished: x.FinishedRules()}
+	}
+	return Aftermath{x.EasedRules(), x.FinishedRules()}
+}
 
 // Settle does that work. It takes a commit for each grant, because the queues show only what is committed.
 // It returns the keys that it granted, for which other claims of their new holders may wait.

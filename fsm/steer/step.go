@@ -1,10 +1,12 @@
 package steer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -21,7 +23,14 @@ const (
 
 // Apply runs a command of this package. It returns nil for any other.
 func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
-	switch o := c.Op.(type) {
+	if items := selectionOf(c); items != nil && !items.DryRun && x.AtLevel(state.Level4) {
+		return begin(x)
+	}
+	return takeStep(x)
+}
+
+func takeStep(x *state.Txn) *boardpb.Result {
+	switch o := x.Command().Op.(type) {
 	case *boardpb.Command_CancelItems:
 		return cancel(x, o.CancelItems)
 	case *boardpb.Command_RetryItems:
@@ -90,7 +99,7 @@ func (s *step) mayChange(l *boardpb.Lease) bool {
 
 // full tells whether the step has changed as much as it may.
 func (s *step) full() bool {
-	return !s.unbounded && s.changes >= max(state.SteerPerStep, s.descended/descentShare)
+	return !s.unbounded && s.changes >= max(cmp.Or(s.x.Budget().StepItems, state.SteerPerStep), s.descended/descentShare)
 }
 
 // change is what a command does to one item. It returns a refusal that ends the command, or finished false if
@@ -128,6 +137,7 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 		}
 		return finished && refused == nil
 	})
+	s.x.Budget().Spend(2*budget.Change*s.changes + budget.Read*(1+s.scanned+s.descended+len(s.items.Keys)))
 	if refused != nil {
 		return refused
 	}
@@ -148,6 +158,8 @@ func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 		return r
 	}
 	switch l := s.x.Lease(s.items.Pattern); {
+	case !l.GetPosted() && s.items.From != "" && s.x.AtLevel(state.Level4): // an earlier step has let retention remove it
+		return nil
 	case !l.GetPosted():
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
 	case !s.mayChange(l):
@@ -168,7 +180,9 @@ func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
 	if len(s.items.Keys) == 0 {
 		prefix := s.pattern.Prefix()
 		s.x.ItemKeys(max(prefix, s.items.From), func(key string, status boardpb.ItemStatus) bool {
-			return strings.HasPrefix(key, prefix) && (!s.single() || key == prefix) && each(key, status)
+			// A lock is no item: it may have ended with one that this step cancelled, and no step can begin at its key.
+			isLock := state.IsLock(key) && s.x.AtLevel(state.Level4)
+			return strings.HasPrefix(key, prefix) && (!s.single() || key == prefix) && (isLock || each(key, status))
 		})
 		return
 	}

@@ -262,7 +262,10 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 	}
 	defer func(file io.Closer) { _ = file.Close() }(data) // it was only read
 	// This View is at least as new as the file, so a rise of the level cannot slip between them.
-	view := n.View()
+	view, refused := service.SettledForBackup(ctx, n, n.View(), "")
+	if refused != nil {
+		return refusal.StatusOf(refused, f.Member.Leader())
+	}
 	if level, older := service.BackupLevel(ctx, view); older {
 		converted, refused := service.SnapshotAt(view, level)
 		if refused != nil {

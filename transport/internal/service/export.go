@@ -48,6 +48,9 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if refused := board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Whole: true}); refused != nil {
 		return refused
 	}
+	if view, refused = SettledForBackup(ctx, n, view, request.Board); refused != nil {
+		return refused
+	}
 	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
 	if refused != nil {
 		return refused

@@ -41,7 +41,7 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	if refused != nil {
 		return s.FailedRead(refused)
 	}
-	view = s.holdRead(ctx, n, actor, request, s.awaitPhase(ctx, n, actor, request, view))
+	view = s.holdRead(ctx, n, actor, request, s.awaitPhase(ctx, n, actor, request, settledFor(ctx, n, request, view)))
 	answer := s.ReadView(view, s.member.Leader(), actor, request)
 	matchBackupDigest(ctx, view, actor, answer.GetDescribe())
 	if answer.Failure == nil && request.GetBoards() == nil && s.Hooks.AfterRead != nil {

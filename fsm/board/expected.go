@@ -1,0 +1,82 @@
+package board
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A row of a list stays on the board until the later rows that need it are posted. Lease.ExpectedDependents counts
+// those, and from feature level 4 on Lease.ExpectedBy says whose they are, so that no other item passes for one.
+
+// maxExpectingLists bounds ExpectedBy. The count of an older list stays, and any item may lower it.
+const maxExpectingLists = 8
+
+// listMark tells the list of the running Enqueue from others. It is the upper half of an element of ExpectedBy.
+func listMark(x *state.Txn) uint64 {
+	o := x.Command().GetEnqueue()
+	return uint64(crc32.ChecksumIEEE(fmt.Append(nil, Caller(x), "!", o.GetBacklog().GetId(), o.GetSkipExisting()))) << 32
+}
+
+// expectedOf returns the place of a list in ExpectedBy, or -1, and how many dependents belong to no list.
+func expectedOf(l *boardpb.Lease, mark uint64) (at int, ofNoList uint32) {
+	at, ofNoList = -1, l.ExpectedDependents
+	for i, list := range l.ExpectedBy {
+		if ofNoList -= min(ofNoList, uint32(list)); list>>32 == mark>>32 {
+			at = i
+		}
+	}
+	return at, ofNoList
+}
+
+// expect makes a copy of an item wait for n rows of the running list.
+func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
+	if n == 0 || !x.AtLevel(state.Level4) {
+		l.ExpectedDependents = max(l.ExpectedDependents, n)
+		return
+	}
+	if x.Command().GetEnqueue().GetBacklog() == nil { // a list that is posted afresh replaces its interrupted run
+		l.ExpectedBy = nil
+	}
+	mark, lists := listMark(x), slices.Clone(l.ExpectedBy)
+	at, replaced := expectedOf(l, mark)
+	if at >= 0 {
+		replaced, lists = uint32(lists[at]), slices.Delete(lists, at, at+1)
+	}
+	l.ExpectedDependents += n - min(n, replaced)
+	l.ExpectedBy = append(lists[max(0, len(lists)+1-maxExpectingLists):], mark|uint64(n))
+}
+
+// expectDependents keeps an item that was on the board before this list until the list's items need it.
+func expectDependents(x *state.Txn, item *boardpb.Item) {
+	if l := x.Lease(item.Key); l.Posted && (l.ExpectedDependents < item.ExpectedDependents || item.ExpectedDependents > 0 && x.AtLevel(state.Level4)) {
+		next := state.CloneLease(l)
+		expect(x, next, item.ExpectedDependents)
+		x.PutLease(next)
+	}
+}
+
+// dependentArrived tells the prerequisites of an item that they need not wait for it to be posted.
+func dependentArrived(x *state.Txn, item *boardpb.Item) {
+	for _, key := range slices.Concat(item.Needs, item.After) {
+		need := x.Lease(key)
+		if need.GetExpectedDependents() == 0 {
+			continue
+		}
+		at, ofNoList := expectedOf(need, listMark(x))
+		if at < 0 && ofNoList == 0 {
+			continue
+		}
+		next := state.CloneLease(need)
+		if next.ExpectedDependents--; at >= 0 {
+			next.ExpectedBy = slices.Clone(need.ExpectedBy)
+			if next.ExpectedBy[at]--; uint32(next.ExpectedBy[at]) == 0 {
+				next.ExpectedBy = slices.Delete(next.ExpectedBy, at, at+1)
+			}
+		}
+		x.PutLease(next)
+	}
+}

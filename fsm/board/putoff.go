@@ -1,0 +1,66 @@
+package board
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// PutOff answers a command that must come again in a later log entry, or returns nil. Its answer would depend on
+// statuses that are out of date, or its work can be large and this entry has none left. The node that took it in
+// sends it again.
+func PutOff(x *state.Txn) *boardpb.Result {
+	if x.Unsettled() && ReadsStatuses(x) || x.Budget().Spent() && changesManyItems(x.Command()) {
+		return busyWithItems(x.BoardName())
+	}
+	return nil
+}
+
+// PutOffManaging does the same for a command of the cluster that copies, indexes or closes a board.
+func PutOffManaging(s *state.State, c *boardpb.Command) *boardpb.Result {
+	for _, name := range [...]string{c.GetBoardFork().GetFrom(), c.GetBoardSet().GetName(), c.GetBoardClose().GetName()} {
+		if s.Unsettled(name) {
+			return busyWithItems(name)
+		}
+	}
+	return nil
+}
+
+func busyWithItems(board string) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_NO, Field: boardpb.FieldJob,
+		Message: "board " + board + " is waiting for a change of many items to end", Hint: "nothing was done; repeat the call"}
+}
+
+func changesManyItems(c *boardpb.Command) bool {
+	switch o := c.Op.(type) {
+	case *boardpb.Command_CancelItems, *boardpb.Command_RetryItems, *boardpb.Command_EditItems, *boardpb.Command_Purge,
+		*boardpb.Command_Reopen, *boardpb.Command_Unpark:
+		return true
+	case *boardpb.Command_Enqueue:
+		return slices.ContainsFunc(o.Enqueue.GetItems(), func(item *boardpb.Item) bool { return len(item.GetNeeds())+len(item.GetAfter()) > 0 })
+	}
+	return false
+}
+
+// ReadsStatuses tells whether the answer to the Txn's command depends on which items are blocked or needed.
+// What a holder does with its item never does.
+func ReadsStatuses(x *state.Txn) (reads bool) {
+	c := x.Command()
+	eachOperation(c, func(_ *descriptor, o any) {
+		switch o := o.(type) {
+		case *boardpb.ClaimNext:
+			reads = true
+		case *boardpb.WorkBatch:
+			reads = len(o.GetSteps()) > 0 && o.Steps[0].GetClaimNext() != nil
+		case *boardpb.Claim:
+			reads = reads || slices.ContainsFunc(state.ClaimedKeys(o), func(key string) bool {
+				l := x.Lease(key)
+				return (l.GetPosted() || x.AwaitedByName(key)) && (l == nil || !callerOf(x).holds(l))
+			})
+		case *boardpb.Delete:
+			reads = reads || x.Lease(o.GetKey()).GetPosted() || x.Entry(o.GetKey()).GetForClaim() != nil
+		}
+	})
+	return reads || changesManyItems(c)
+}

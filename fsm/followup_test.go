@@ -1,0 +1,190 @@
+package fsm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Other writers go on while a board is unsettled. Whatever they do, the counts add up after every entry, a node
+// that loads a snapshot agrees, and no item starts early.
+func TestFollowUpsAllowForOtherWriters(t *testing.T) {
+	t.Parallel()
+	met := map[boardpb.FollowUp_Kind]bool{}
+	for seed := range *queueWalks / 2 {
+		r, dice := newRoomyQueue(t), rand.New(rand.NewPCG(seed, 4))
+		r.must("board.set default claims/* leased keep:3")
+		inSmallSteps(r.fsm)
+		for step := range 600 {
+			before := r.board()
+			r.apply(randomItemCommand(r, dice, step))
+			checkStatuses(t, before, r.board())
+			if r.board().Unsettled() && step%4 == 0 {
+				r.twin = inSmallSteps(r.restored())
+				everyBoardReplays(t, r.fsm.View())
+				_ = r.board().Export(func(rec *boardpb.SnapshotRecord) error { met[rec.GetFollowUp().GetKind()] = true; return nil })
+			}
+		}
+		r.settle()
+	}
+	if len(met) != len(boardpb.FollowUp_Kind_name) {
+		t.Errorf("the walks met only the follow-ups %v", met)
+	}
+}
+
+func randomItemCommand(r *queueRig, dice *rand.Rand, step int) *boardpb.Command {
+	key := func(statuses ...string) (k string) {
+		for try := 0; try < 20 && (k == "" || !slices.Contains(statuses, r.board().Lease(k).Status().Word())); try++ {
+			k = fmt.Sprintf("claims/%c%d", 'a'+dice.IntN(3), dice.IntN(10))
+		}
+		return k
+	}
+	pattern, held := fmt.Sprintf("claims/%c*", 'a'+dice.IntN(3)), key("held")
+	generation := max(1, r.board().Lease(held).GetGeneration())
+	if r.board().Unsettled() && dice.IntN(3) > 0 {
+		return tickCommand()
+	}
+	switch dice.IntN(16) {
+	case 0, 1:
+		return r.command("enqueue %s 1", key("unposted"))
+	case 2, 3, 4:
+		needs := slices.Compact(slices.Sorted(slices.Values([]string{held, key("done"), key("done", "ready")})))
+		return r.command("enqueue %s 1 needs=%s", key("unposted"), strings.Join(needs[dice.IntN(len(needs)):], ","))
+	case 5, 6:
+		return r.command(`op enqueue {items {key: "%s" value: "1" after: "%s" after: "claims/*%d"}}`, key("unposted"), pattern, dice.IntN(10))
+	case 7, 8:
+		return r.command("claim_next claims/* 1h wait=%ds key=k%d", dice.IntN(2), step)
+	case 9, 10:
+		return r.command(`op complete {key: "%s" generation: %d next {pattern: "claims/*"}}`, held, generation)
+	case 11:
+		return r.command("fail %s gen=%d park", held, generation)
+	case 12:
+		return r.command(`op cancel_items {items {pattern: "%s"} dependents: %t}`, pattern, dice.IntN(2) == 0)
+	case 13:
+		return r.command(`op retry_items {items {pattern: "**" statuses: [ITEM_STATUS_DONE, ITEM_STATUS_PARKED, ITEM_STATUS_CANCELLED]}}`)
+	case 14:
+		return r.command(`op edit_items {items {pattern: "%s"} needs {keys: "%s"}}`, pattern, held)
+	}
+	return r.command(`op queue_set {pattern: "%s" open: %t}`, pattern, dice.IntN(4) == 0)
+}
+
+// checkStatuses works out from the other items whether each one must wait.
+func checkStatuses(t *testing.T, before, b *state.Board) {
+	t.Helper()
+	b.Leases("", func(key string, l *boardpb.Lease) bool {
+		waits := slices.ContainsFunc(l.Needs, func(need string) bool {
+			return state.IsPrerequisite(b.Lease(need), l) && b.Lease(need).Status().Word() != "done"
+		})
+		state.Patterns(l.After, func(entry string, bit uint32) {
+			p, _ := state.ParsePattern(entry)
+			unmatched := l.Unmatched&bit != 0
+			b.ItemsUnder(p, nil, func(other *boardpb.Lease) bool {
+				if state.Covers(p, other) {
+					waits, unmatched = waits || other.Pending(), false
+				}
+				return true
+			})
+			waits = waits || unmatched || b.OpenRule(p) != ""
+		})
+		word := l.Status().Word()
+		if word == "held" && waits && l.Generation != before.Lease(key).GetGeneration() || !b.Unsettled() && (word == "ready" && waits || word == "blocked" && !waits) {
+			t.Fatalf("%v is %s, and must wait: %t", l, word, waits)
+		}
+		return true
+	})
+}
+
+func (r *queueRig) postPairs(n int) {
+	var items []*boardpb.Item
+	for i := range n {
+		build := fmt.Sprint("claims/build-", i)
+		items = append(items, &boardpb.Item{Key: build, Value: []byte("1")}, &boardpb.Item{Key: fmt.Sprint("claims/deploy-", i), Value: []byte("1"), After: []string{build}})
+	}
+	r.postItems(items)
+}
+
+func TestACancelStartsNothingAndEndsEvenIfItsCallerHasGone(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postPairs(2000)
+	r.run("claim_next claims/deploy-* wait=60s key=idle")
+	first := r.command(`op cancel_items {items {pattern: "claims/*"}}`)
+	got := r.apply(first)
+	if put := r.run("claim_next claims/*"); !put.WaitsForJob() || put.RunsAsJob() {
+		t.Errorf("a claim in the middle was answered %v", put)
+	}
+	r.settle()
+	if c := r.board().Counts()[0]; c.Cancelled != 4000 || r.board().Head().Counters.Claims != 0 {
+		t.Errorf("the cancel left %v after %v", c, r.board().Head().Counters)
+	}
+	if rest := r.apply(nextStepOf(first, got)); got.Tally.Changed+rest.Tally.Changed != 4000 || rest.Key != "" {
+		t.Errorf("the caller heard %v, and when it came back %v", got, rest)
+	}
+}
+
+func TestACancelSucceedsWhenRetentionRemovesItsItemBetweenTwoSteps(t *testing.T) {
+	for dependents := state.SteerPerStep - 2; dependents <= state.SteerPerStep; dependents++ {
+		r := newRoomyQueue(t)
+		r.must("board.set default claims/* leased keep:10")
+		r.must("enqueue claims/a 1")
+		r.postMany(dependents, &boardpb.Item{Key: "claims/b-%d", Needs: []string{"claims/a"}})
+		if total, _ := r.inSteps(`cancel_items {items {pattern: "claims/a"} dependents: true}`, func() { r.settle() }); total.Changed != 1 || int(total.Dependents) != dependents {
+			t.Errorf("of %d dependents it counted %v", dependents, total)
+		}
+	}
+}
+
+// A reopen waits until the board has settled, so the test goes round that stage.
+func TestAPrerequisiteMayChangeBackHalfwayThroughItsDependents(t *testing.T) {
+	r := newRoomyQueue(t)
+	logs := fanOut{items: 20}.entries(r)
+	inSmallSteps(r.fsm).ApplyBatch(logs)
+	for r.board().Counts()[0].Ready < 10 {
+		r.apply(tickCommand())
+	}
+	c := r.command("reopen claims/setup")
+	x := r.fsm.machine.state.BeginTxn("default", c)
+	board.Run(x, c)
+	x.Commit()
+	for r.fsm.View().Overdue() {
+		r.apply(tickCommand())
+		everyBoardReplays(t, r.fsm.View())
+	}
+	if c := r.board().Counts()[0]; c.Blocked != 20 || c.Ready != 1 {
+		t.Errorf("the board has %v", c)
+	}
+}
+
+func TestTheCallerHearsTheRefusalOfALaterStep(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postMany(2*state.SteerPerStep, &boardpb.Item{Key: "claims/a-%d"})
+	r.must("enqueue claims/z 1")
+	var got *boardpb.Result
+	var changed uint64
+	for c := r.command(`op edit_items {items {pattern: "claims/*"} needs {keys: "claims/z"}}`); c != nil; c = nextStepOf(c, got) {
+		got = r.apply(c)
+		changed += got.Tally.GetChanged()
+		r.settle()
+	}
+	if got.Field != "cycle" || changed != 2*state.SteerPerStep || r.board().Counts()[0].Blocked != changed {
+		t.Errorf("the edit changed %d, left %v and ended with %v", changed, r.board().Counts()[0], got)
+	}
+}
+
+func TestAnEntryPutsOffLargeCommandsBeyondItsBudgetAndTakesSmallOnes(t *testing.T) {
+	r := newRoomyQueue(t)
+	var commands []*boardpb.Command
+	for i := range 40 {
+		r.postMany(100, &boardpb.Item{Key: fmt.Sprintf("claims/run%d-%%d", i)})
+		commands = append(commands, r.command(`op cancel_items {items {pattern: "claims/run%d-*"}}`, i))
+	}
+	got := r.fsm.Apply(r.entry(append(commands, r.command("claim_next claims/*"))...)).(*Applied).Results
+	if got[0].Tally.GetChanged() != 100 || !got[39].WaitsForJob() || got[40].Outcome != boardpb.Outcome_OUTCOME_OK {
+		t.Errorf("the first cancel was answered %v, the last %v, and the claim %v", got[0], got[39], got[40])
+	}
+}

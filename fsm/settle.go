@@ -1,0 +1,59 @@
+package fsm
+
+import (
+	"raftboard/fsm/board"
+	"raftboard/fsm/steer"
+)
+
+// settleShare is the part of an entry's budget that one command or tick gives to follow-ups. The rest is
+// for the commands behind it, which may be of other boards.
+const settleShare = 2
+
+// settleAll gives the unsettled boards their turns in a tick. Each entry begins with another one.
+func (m *machine) settleAll() {
+	names, work := m.state.UnsettledBoards(), m.state.Budget()
+	work.Within(work.Whole()/settleShare, func() {
+		for i := range uint64(len(names)) {
+			if i == 0 || !work.Spent() {
+				m.settle(names[(m.state.Applied()+i)%uint64(len(names))], work.Whole()/settleShare/len(names))
+			}
+		}
+	})
+}
+
+// settle spends about so much work on the follow-ups of a board, and takes at least one commit.
+func (m *machine) settle(name string, units int) {
+	s := m.state
+	s.Budget().Within(units, func() {
+		for more := true; more; more = s.Unsettled(name) && !s.Budget().Spent() {
+			x := s.BeginTxn(name, s.Steering(name))
+			if x.Command() != nil {
+				steer.CarryOn(x)
+			} else {
+				x.AdvanceFollowUps()
+			}
+			aftermath := steer.AftermathOf(x)
+			commitServed(x)
+			aftermath.Settle(s, name, commitServed)
+		}
+	})
+	if !s.Unsettled(name) {
+		m.serveAll(name)
+	}
+}
+
+// serveAll gives the waits of a board that has settled their turns, the oldest first.
+func (m *machine) serveAll(name string) {
+	var granted []string
+	x := m.state.BeginTxn(name, nil)
+	for w := x.NextWait(0); w != nil; w = x.NextWait(w.Number) {
+		if w.Lock != nil {
+			x.StirLockWait(w.Number)
+		} else if board.ServeWait(x, w) {
+			granted = append(granted, x.ChangedLeases()...)
+			commitServed(x)
+			x = m.state.BeginTxn(name, nil)
+		}
+	}
+	m.commit(x, granted)
+}

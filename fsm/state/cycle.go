@@ -1,0 +1,168 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// CycleSearch finds out whether items would wait for themselves.
+type CycleSearch struct {
+	// ThroughParked also follows the needs of parked items, which otherwise count when those are retried.
+	ThroughParked bool
+	// SameWaits says that all items of this search get the same new needs, so what is clear for one is for all.
+	SameWaits bool
+	// Work counts the items that the search has looked at.
+	Work int
+
+	waitsFor map[string]string // by the key of an item that was reached: the item that it waits for
+	entered  map[string]bool   // the entries of after whose followers were reached
+}
+
+// Cycle returns the keys of a cycle through l, each of which waits for the next, or nil. l need not be staged.
+// It searches from l to the items that wait for it, which are few for a new item.
+func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
+	if l.Dependents == 0 && x.b.after.groups.empty() || x.AtLevel(Level4) && !x.waitsForWaiters(l) {
+		return nil
+	}
+	needs, after := map[string]bool{}, patternMap[Pattern]{}
+	for _, key := range l.Needs {
+		if need := x.Lease(key); IsPrerequisite(need, l) && len(activeNeeds(need))+len(activeAfter(need)) > 0 {
+			needs[key] = true
+		}
+	}
+	for _, entry := range l.After {
+		p, _ := ParsePattern(entry)
+		after.add(p, p)
+	}
+	if len(needs) == 0 && after.empty() {
+		return nil
+	}
+	if s.waitsFor == nil || !s.SameWaits {
+		s.waitsFor, s.entered = map[string]string{}, map[string]bool{}
+	}
+	for todo := []*boardpb.Lease{l}; len(todo) > 0 && cycle == nil; todo = todo[1:] {
+		s.waitersOf(x, todo[0], func(w *boardpb.Lease) bool {
+			x.s.budget.Spend(2 * budget.Read)
+			if s.Work++; w.Key == l.Key || s.waitsFor[w.Key] != "" || !w.Pending() && !s.ThroughParked {
+				return true
+			}
+			s.waitsFor[w.Key] = todo[0].Key
+			closes := needs[w.Key]
+			after.matching(w.Key, func(p Pattern) { closes = closes || w.Pending() && Covers(p, w) })
+			if closes {
+				cycle = []string{l.Key}
+				for key := w.Key; key != l.Key; key = s.waitsFor[key] {
+					cycle = append(cycle, key)
+				}
+			}
+			todo = append(todo, w)
+			return !closes
+		})
+	}
+	return cycle
+}
+
+// waitersOf calls each for the dependents of an item, and for its followers unless it has ended.
+func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lease) bool) {
+	more := true
+	visit := func(w *boardpb.Lease) bool { more = each(w); return more }
+	if l.Dependents > 0 {
+		x.Dependents(l, visit)
+	}
+	for _, g := range x.groupsMatching(l.Key) {
+		if more && l.Pending() && Covers(g.pattern, l) && !s.entered[g.pattern.text] {
+			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a step ends
+			x.followersOf(g.pattern.text, visit)
+		}
+	}
+}
+
+// waitsForWaiters tells whether an item may wait for one that waits in its turn, as each item of a cycle does.
+func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
+	waits := func(entry string) bool {
+		other := x.Lease(entry)
+		return strings.Contains(entry, "*") || len(activeNeeds(other))+len(activeAfter(other)) > 0
+	}
+	return slices.ContainsFunc(l.Needs, waits) || slices.ContainsFunc(l.After, waits)
+}
+
+// waitNode is an item, or an entry of after that stands between the items that it covers and its followers.
+type waitNode struct {
+	name    string
+	isEntry bool
+}
+
+// CycleAmong returns the keys of a cycle, each of which waits for the next, if the items that this Txn has posted
+// made one. It looks once at each item that waits for them, however many they are.
+func (x *Txn) CycleAmong(posted []string) []string {
+	if x.b.after.groups.empty() { // needs alone lead only to items that were posted earlier
+		return nil
+	}
+	type visit struct {
+		at   waitNode
+		rest []waitNode // its waiters that are still to look at
+	}
+	path, onPath := []visit{{}}, map[waitNode]bool{}
+	for _, key := range posted {
+		if x.waitsForWaiters(x.Lease(key)) {
+			path[0].rest = append(path[0].rest, waitNode{name: key})
+		}
+	}
+	var peek leasePeek
+	for len(path) > 0 {
+		top := &path[len(path)-1]
+		if len(top.rest) == 0 {
+			onPath[top.at], path = false, path[:len(path)-1]
+			continue
+		}
+		next := top.rest[0]
+		top.rest = top.rest[1:]
+		if closes, seen := onPath[next]; closes {
+			var cycle []string
+			for _, v := range slices.Backward(path[slices.IndexFunc(path, func(v visit) bool { return v.at == next }):]) {
+				if !v.at.isEntry {
+					cycle = append(cycle, v.at.name)
+				}
+			}
+			return cycle
+		} else if !seen {
+			if rest := x.waitersBehind(next, &peek); len(rest) > 0 {
+				onPath[next], path = true, append(path, visit{next, rest})
+			}
+		}
+	}
+	return nil
+}
+
+// waitersBehind lists what waits directly for a node, in a Txn that has only added links.
+func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
+	add := func(_, key string) bool {
+		x.s.budget.Spend(budget.Read)
+		waiters = append(waiters, waitNode{name: key})
+		return true
+	}
+	if n.isEntry {
+		eachPair(&x.b.followers.pairs, n.name+"\x00", add)
+		x.linked(&links{}, n.name, activeAfter, func(l *boardpb.Lease) bool { return add("", l.Key) })
+		return waiters
+	}
+	l := peek.of(x.b.packedLease(n.name))
+	if staged := leaseTable.staged(x).lookup(n.name); staged != nil {
+		l = staged.v
+	}
+	if !l.Pending() {
+		return nil
+	}
+	if l.Dependents > 0 {
+		x.Dependents(l, func(dependent *boardpb.Lease) bool { return add("", dependent.Key) })
+	}
+	for _, g := range x.groupsMatching(n.name) {
+		if Covers(g.pattern, l) {
+			waiters = append(waiters, waitNode{g.pattern.text, true})
+		}
+	}
+	return waiters
+}

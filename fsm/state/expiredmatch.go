@@ -1,0 +1,62 @@
+package state
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An item that comes after a pattern waits for a first match. Items that retention has removed still count as one,
+// because their last step may simply be late. From feature level 4 on they stop counting when their run is over,
+// so that the next run under the same keys begins as the first one did.
+
+// matchesRemoved tells whether a removed item counts as the first match of a pattern.
+func (x *Txn) matchesRemoved(p Pattern) bool {
+	removed, _ := lookup(x, removedTable, removedKey)
+	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {
+		return (g.DoneWallMs != 0 || g.CancelledWallMs != 0 || !x.AtLevel(Level4)) && p.Covers(groupPattern(g))
+	})
+}
+
+// CountRemovedItem counts an item that this Txn has removed, by retention or else by a purge. A last step that was
+// done takes its run with it.
+func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
+	one, isMatch := removedKeyGroup(l.Key), byRetention && l.Posted && x.AtLevel(Level4)
+	Patterns(l.After, func(entry string, _ uint32) {
+		p, _ := ParsePattern(entry)
+		if isMatch = isMatch && !p.Match(l.Key); isDone(l) {
+			x.EndRun(p, l.EndedWallMs, true)
+		}
+	})
+	if isMatch && l.Cancelled {
+		one.CancelledWallMs = max(1, l.EndedWallMs)
+	} else if isMatch {
+		one.DoneWallMs = max(1, l.EndedWallMs)
+	}
+	x.countRemoved(one)
+}
+
+// EndRun stops the removed items of a pattern that had ended by a wall time from counting as a first match: the
+// cancelled ones, and with done also the others. Where the pattern cuts through a group it takes the whole group,
+// because a step that waits in vain is reported, and one that runs early is not.
+func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
+	removed, _ := lookup(x, removedTable, removedKey)
+	over := func(wallMs int64) bool { return wallMs != 0 && wallMs <= max(1, byWallMs) }
+	for i, g := range removed.GetGroups() {
+		doneOver, cancelledOver := done && over(g.DoneWallMs), over(g.CancelledWallMs)
+		if !doneOver && !cancelledOver || !p.Overlaps(groupPattern(g)) {
+			continue
+		}
+		if g = proto.CloneOf(g); doneOver {
+			g.DoneWallMs = 0
+		}
+		if cancelledOver {
+			g.CancelledWallMs = 0
+		}
+		removed = &boardpb.Removed{Groups: slices.Clone(removed.Groups), Incomplete: removed.Incomplete}
+		removed.Groups[i] = g
+		removedTable.put(x, removedKey, removed, false)
+	}
+}

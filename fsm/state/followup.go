@@ -1,0 +1,236 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// One change can affect more items than a log entry may touch. Its commit then stores a follow-up, which says
+// what is left to do, and later commits do that. Until the last one is done the board is unsettled: the statuses
+// of its items may be out of date, so it grants and removes none. Other changes go on meanwhile, and each kind
+// of follow-up allows for them.
+
+var followUpTable = new(plainTable[*boardpb.FollowUp]) // constant: by kind and key, which is the order of their turns
+
+const (
+	steeringLeft  = boardpb.FollowUp_KIND_STEERING
+	countLeft     = boardpb.FollowUp_KIND_COUNT
+	unmetLeft     = boardpb.FollowUp_KIND_UNMET
+	followersLeft = boardpb.FollowUp_KIND_FOLLOWERS
+	unlinkLeft    = boardpb.FollowUp_KIND_UNLINK
+	lostLeft      = boardpb.FollowUp_KIND_LOST
+)
+
+// A commit advances many follow-ups by a few items each. They often share those items, which it then stores once.
+const (
+	followUpsPerCommit = 256
+	itemsPerCommit     = 128
+)
+
+func followUpID(kind boardpb.FollowUp_Kind, key string) string { return string(rune('0'+kind)) + key }
+
+func idOfFollowUp(f *boardpb.FollowUp) string { return followUpID(f.Kind, f.Key) }
+
+func (e *encoder) followUp(board string, f *boardpb.FollowUp) Sum {
+	e.start('o', board)
+	e.message(f, nil)
+	return e.sum()
+}
+
+// Budget is the work that the current log entry may still do.
+func (s *State) Budget() *budget.Entry { return &s.budget }
+
+// Budget is that of the State.
+func (x *Txn) Budget() *budget.Entry { return &x.s.budget }
+
+// Unsettled tells whether the board has follow-ups, or gets one from this Txn.
+func (x *Txn) Unsettled() bool { return x.LeavesFollowUps() || x.s.Unsettled(x.b.name) }
+
+// LeavesFollowUps tells whether this Txn has stored or advanced one.
+func (x *Txn) LeavesFollowUps() bool { return x.changed&(1<<followUpTable.position) != 0 }
+
+// Unsettled tells whether a board has follow-ups.
+func (s *State) Unsettled(board string) bool { return s.unsettled[board] }
+
+// Unsettled tells whether the statuses of items may be out of date for a moment. The board may be nil.
+func (b *Board) Unsettled() bool { return b != nil && followUpTable.in(b.published).len() > 0 }
+
+// Unsettled tells whether any board is.
+func (v *View) Unsettled() bool { return v.unsettled }
+
+// UnsettledBoards lists the boards that have follow-ups, by name.
+func (s *State) UnsettledBoards() []string { return slices.Sorted(maps.Keys(s.unsettled)) }
+
+func (s *State) noteFollowUps(b *board) {
+	if followUpTable.on(b).len() > 0 {
+		s.unsettled[b.name] = true
+	} else {
+		delete(s.unsettled, b.name)
+	}
+}
+
+func (x *Txn) followUp(kind boardpb.FollowUp_Kind, key string) *boardpb.FollowUp {
+	if !x.Unsettled() {
+		return nil
+	}
+	f, _ := lookup(x, followUpTable, followUpID(kind, key))
+	return f
+}
+
+func (x *Txn) putFollowUp(f *boardpb.FollowUp) {
+	x.s.budget.Spend(3 * budget.Read)
+	f.Key = strings.Clone(f.Key) // it must not keep the record that it was read from
+	followUpTable.put(x, idOfFollowUp(f), f, false)
+}
+
+func (x *Txn) endFollowUp(f *boardpb.FollowUp) {
+	x.s.budget.Spend(budget.Read)
+	followUpTable.put(x, idOfFollowUp(f), nil, true)
+}
+
+// resumeAt stores that a follow-up goes on at a key, or ends it if that is "".
+func (x *Txn) resumeAt(f *boardpb.FollowUp, from string) {
+	if from == "" {
+		x.endFollowUp(f)
+		return
+	}
+	x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Matched: f.Matched, PostedPos: f.PostedPos, RemovedPos: f.RemovedPos})
+}
+
+// AdvanceFollowUps does some of the board's follow-ups, and at least one item even if the budget is spent. The Txn
+// must be new, and no steering command may be running.
+func (x *Txn) AdvanceFollowUps() {
+	var turn []*boardpb.FollowUp
+	followUpTable.on(x.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
+		if len(turn) > 0 && r.newest().Kind != turn[0].Kind {
+			return false
+		}
+		turn = append(turn, r.newest())
+		return len(turn) < followUpsPerCommit
+	})
+	x.settling = true
+	if turn[0].Kind == countLeft {
+		x.countGroups(turn)
+		return
+	}
+	changed := leaseEdits{x: x, byKey: map[string]*boardpb.Lease{}}
+	// The one that is farthest behind chooses the items, so that all stay abreast.
+	slices.SortStableFunc(turn, func(a, b *boardpb.FollowUp) int {
+		return cmp.Or(slices.Compare(a.Edges, b.Edges), strings.Compare(a.From, b.From))
+	})
+	for _, f := range turn {
+		switch f.Kind {
+		case unmetLeft:
+			x.advanceUnmet(f, &changed)
+		case followersLeft:
+			x.advanceFollowers(f)
+		case unlinkLeft:
+			x.advanceUnlink(f, &changed)
+		default:
+			x.advanceLost(f, &changed)
+		}
+		if x.s.budget.Spent() && f.Kind != unmetLeft && f.Kind != lostLeft { // those go on with the items that are paid for
+			break
+		}
+	}
+	changed.put()
+}
+
+// changeRev is the rev of a change of status. A follow-up has no event that would take a new one.
+func (x *Txn) changeRev() uint64 {
+	if x.settling {
+		return x.Head()
+	}
+	return x.Rev()
+}
+
+// sweep offers each the keys that an index has under a head, from one on. It returns the first key that each
+// does not take, or "" at the end.
+func (x *Txn) sweep(index *links, head, from string, each func(key string) bool) (next string) {
+	prefix := head + "\x00"
+	index.pairs.Ascend(prefix+from, func(pair string) bool {
+		key, found := strings.CutPrefix(pair, prefix)
+		if x.s.budget.Spend(budget.Key); found && !each(key) {
+			next = key
+		}
+		return found && next == ""
+	})
+	return next
+}
+
+// changePrice is what storing an item costs with its lists.
+func changePrice(l *boardpb.Lease) int {
+	return budget.Change + len(l.GetNeeds()) + 3*budget.Read*len(l.GetAfter())
+}
+
+// affords tells whether this commit can change all the items that visit shows, of which there are at least so many.
+// If it can, the budget has paid for them.
+func (x *Txn) affords(atLeast int, visit func(each func(*boardpb.Lease) bool)) bool {
+	left, price := x.s.budget.Left(), 0
+	if x.steering || atLeast*budget.Change > left {
+		return false
+	}
+	read := 0
+	visit(func(l *boardpb.Lease) bool {
+		price, read = price+changePrice(l), read+budget.Read
+		return price <= left
+	})
+	if price > left {
+		x.s.budget.Spend(read)
+		return false
+	}
+	x.s.budget.Spend(price)
+	return true
+}
+
+// leaseEdits collects changes to the counts of items, so that each item is read and staged once.
+type leaseEdits struct {
+	x     *Txn
+	byKey map[string]*boardpb.Lease
+	order []*boardpb.Lease
+}
+
+// hasRoom tells whether a commit that has taken so many items takes one more.
+func (x *Txn) hasRoom(taken int) bool {
+	return taken == 0 || taken < itemsPerCommit && !x.s.budget.Spent()
+}
+
+// takes tells whether this commit can change an item.
+func (c *leaseEdits) takes(key string) bool { return c.byKey[key] != nil || c.x.hasRoom(len(c.order)) }
+
+// of returns a copy to change, or nil if the key has no record.
+func (c *leaseEdits) of(key string) *boardpb.Lease {
+	l, known := c.byKey[key]
+	if !known {
+		if l = c.x.b.lease(key); l != nil {
+			c.order = append(c.order, l)
+		}
+		c.byKey[key] = l
+		c.x.s.budget.Spend(changePrice(l))
+	}
+	return l
+}
+
+func (c *leaseEdits) put() {
+	for _, l := range c.order {
+		if l.Status() != c.x.b.packedLease(l.Key).status() {
+			l.Rev = c.x.changeRev()
+		}
+		c.x.PutLease(l)
+	}
+}
+
+func (s *soundness) followUps() {
+	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
+		f := r.newest()
+		_, why := ParsePattern(f.Key)
+		valid := f.Kind > steeringLeft && f.Kind <= lostLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		return s.must(valid || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
+	})
+	s.must(steeredTable.on(s.b).len() <= maxSteered, "it has too many counts of steering commands")
+}

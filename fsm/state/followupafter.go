@@ -1,0 +1,119 @@
+package state
+
+import (
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// This file has the follow-ups that keep the groups and the followers of after.go.
+
+// newGroup counts the items of a pattern that nobody follows yet. If they are too many, it leaves that to a follow-up.
+func (x *Txn) newGroup(p Pattern) *afterGroup {
+	g := &afterGroup{pattern: p, partial: true}
+	x.b.after.groups.add(p, g)
+	next := x.countFrom(p.Prefix(), p.Prefix(), func(key string, each func(*afterGroup)) int {
+		if p.Match(key) {
+			each(g)
+		}
+		return 0
+	})
+	if g.partial = next != ""; g.partial { // it starts again, in order to share one pass with other new groups
+		g.counts = afterCounts{}
+		x.putFollowUp(&boardpb.FollowUp{Kind: countLeft, Key: p.text, From: p.Prefix()})
+	}
+	return g
+}
+
+// countFrom adds the items under a prefix to the groups that match shows, until the budget is spent. match returns
+// its own work. The result is the key to go on with, or "" at the end.
+func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*afterGroup)) int) (next string) {
+	var at *Record[storedLease]
+	l, unread := new(boardpb.Lease), false
+	count := func(g *afterGroup) {
+		if unread {
+			at.newest().now.readLease(l)
+		}
+		unread = false
+		if x.s.budget.Spend(budget.Read / 2); g.partial && x.b.space(l.Key) != nil {
+			g.count(&g.counts, l, +1)
+		}
+	}
+	leaseTable.on(x.b).index.Ascend(from, func(key string, r *Record[storedLease]) bool {
+		if !strings.HasPrefix(key, prefix) {
+			return false
+		}
+		if at != nil && x.s.budget.Spent() {
+			next = key
+			return false
+		}
+		at, unread = r, true
+		x.s.meter.spend(1)
+		x.s.budget.Spend(budget.Key * (1 + match(key, count)))
+		return true
+	})
+	return next
+}
+
+// countGroups advances, in one pass, the counts that have got as far as the first of them. A node that has loaded
+// a snapshot has them whole already, and takes the same steps without counting.
+func (x *Txn) countGroups(turn []*boardpb.FollowUp) {
+	first, _ := ParsePattern(turn[0].Key)
+	var groups patternMap[*afterGroup]
+	var together []*boardpb.FollowUp
+	for _, f := range turn {
+		p, _ := ParsePattern(f.Key)
+		if x.FollowerCount(f.Key) == 0 {
+			x.endFollowUp(f)
+		} else if p.Prefix() == first.Prefix() && f.From == turn[0].From {
+			groups.add(p, x.b.after.groups.get(p))
+			together = append(together, f)
+		}
+	}
+	if x.s.budget.Spend(budget.Read * len(turn)); len(together) == 0 {
+		return
+	}
+	next := x.countFrom(first.Prefix(), turn[0].From, groups.matching)
+	for _, f := range together {
+		p, _ := ParsePattern(f.Key)
+		g := groups.get(p)
+		g.countedBelow, g.partial = next, g.partial && next != ""
+		if x.resumeAt(f, next); next == "" {
+			x.postponeFollowers(f.Key, false)
+		}
+	}
+}
+
+// postponesFollowers leaves the followers of an entry to a follow-up if need be. matched says that they no longer
+// wait for a first match.
+func (x *Txn) postponesFollowers(entry string, matched bool) bool {
+	if !x.AtLevel(Level4) {
+		return false
+	}
+	n := x.FollowerCount(entry)
+	if n == 0 || x.affords(n, func(each func(*boardpb.Lease) bool) { x.followersOf(entry, each) }) {
+		return false
+	}
+	x.postponeFollowers(entry, matched || x.afterGroup(entry).matched())
+	return true
+}
+
+// postponeFollowers starts with the first follower again, because to look at one twice does no harm.
+func (x *Txn) postponeFollowers(entry string, matched bool) {
+	x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Matched: matched || x.followUp(followersLeft, entry).GetMatched()})
+}
+
+func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
+	taken := 0
+	x.resumeAt(f, x.sweep(&x.b.followers, f.Key, f.From, func(key string) bool {
+		if !x.hasRoom(taken) {
+			return false
+		}
+		taken++
+		l := x.Lease(key)
+		x.s.budget.Spend(changePrice(l))
+		x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched))
+		return true
+	}))
+}

@@ -1,0 +1,101 @@
+package state
+
+import (
+	"slices"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// This file has the follow-ups that keep the counts of needs.go.
+
+// outdated tells whether a dependent still counts a prerequisite as the opposite of what it is. f may be nil.
+func outdated(f *boardpb.FollowUp, dependent string) bool {
+	i, found := slices.BinarySearch(f.GetEdges(), dependent)
+	return found == (i%2 == 0)
+}
+
+// postponesUnmet leaves the dependents of an item that has become done, or no longer done, to a follow-up if need be.
+// If the item changes again halfway through one, the dependents that were out of date are right, and the others are not.
+func (x *Txn) postponesUnmet(l *boardpb.Lease) bool {
+	f := x.followUp(unmetLeft, l.Key)
+	if f == nil && x.affords(int(l.Dependents), func(each func(*boardpb.Lease) bool) { x.Dependents(l, each) }) {
+		return false
+	}
+	edges := f.GetEdges()
+	if len(edges) > 0 && edges[0] == "" {
+		edges = edges[1:]
+	} else {
+		edges = append([]string{""}, edges...)
+	}
+	x.putFollowUp(&boardpb.FollowUp{Kind: unmetLeft, Key: l.Key, Edges: edges})
+	return true
+}
+
+func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
+	need, edges := x.Lease(f.Key), slices.Clone(f.Edges)
+	x.s.budget.Spend(budget.Read)
+	if len(edges) > 0 {
+		inRange := func(key string) bool { return key != "" && (len(edges) == 1 || key < edges[1]) }
+		edges[0] = x.sweep(&x.b.neededBy, f.Key, edges[0], func(key string) bool {
+			if !inRange(key) || !changed.takes(key) {
+				return false
+			}
+			if dependent := changed.of(key); IsPrerequisite(need, dependent) {
+				countUnmet(dependent, need)
+			}
+			return true
+		})
+		if !inRange(edges[0]) {
+			edges = edges[min(2, len(edges)):]
+		}
+	}
+	if len(edges) == 0 {
+		x.endFollowUp(f)
+	} else if !slices.Equal(edges, f.Edges) {
+		x.putFollowUp(&boardpb.FollowUp{Kind: unmetLeft, Key: f.Key, Edges: edges})
+	}
+}
+
+// postponesUnlink lets the prerequisites of an item that has ended count it for a little longer, if need be.
+// A step of steering has counted those links against its own bound.
+func (x *Txn) postponesUnlink(old *boardpb.Lease) bool {
+	if x.steering || len(old.Needs)*budget.Change <= x.s.budget.Left() || x.followUp(unlinkLeft, old.Key) != nil {
+		return false
+	}
+	x.putFollowUp(&boardpb.FollowUp{Kind: unlinkLeft, Key: old.Key, Needs: old.Needs, PostedPos: needsPos(old)})
+	return true
+}
+
+func (x *Txn) advanceUnlink(f *boardpb.FollowUp, changed *leaseEdits) {
+	x.s.budget.Spend(budget.Key * len(f.Needs))
+	for _, key := range f.Needs {
+		if need := changed.of(key); postedBefore(need, f.PostedPos) {
+			need.Dependents--
+		}
+	}
+	x.endFollowUp(f)
+}
+
+// noteLost runs when an item goes. Unless it was done, the done and cancelled items that need it must remember that,
+// or a retry would take its absence for success.
+func (x *Txn) noteLost(old *boardpb.Lease) {
+	if !old.GetPosted() || isDone(old) || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
+		return
+	}
+	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) { // this Txn may have ended those of the latter
+		x.putFollowUp(&boardpb.FollowUp{Kind: lostLeft, Key: old.Key, PostedPos: old.PostedPos, RemovedPos: x.NextQueuePos()})
+	}
+}
+
+func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
+	x.resumeAt(f, x.sweep(&x.b.onceNeededBy, f.Key, f.From, func(key string) bool {
+		if !changed.takes(key) {
+			return false
+		}
+		if l := changed.of(key); (l.LostNeed == 0 || IsPrerequisite(x.Lease(l.Needs[l.LostNeed-1]), l)) && f.PostedPos < needsPos(l) && needsPos(l) < f.RemovedPos {
+			l.LostNeed = uint32(slices.Index(l.Needs, f.Key) + 1)
+		}
+		return true
+	}))
+}

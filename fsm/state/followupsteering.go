@@ -1,0 +1,68 @@
+package state
+
+import (
+	boardpb "raftboard/fsm/pb"
+)
+
+// A cancel, retry or edit that one step does not finish is a follow-up, which package steer advances. Its caller
+// fetches the counts from a record of their own, because that may outlast the command.
+
+var steeredTable = new(plainTable[*boardpb.Steered]) // constant: by id
+
+// maxSteered bounds the counts that callers have not fetched.
+const maxSteered = 64
+
+func (e *encoder) steered(board string, v *boardpb.Steered) Sum {
+	e.start('t', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+// Steer makes this Txn leave the blocking and unblocking of other items to follow-ups. So each step of a command
+// selects by the statuses that the items had before its first one.
+func (x *Txn) Steer() { x.steering = true }
+
+// Steering is the next step of the command that a board carries on with, or nil. Callers must not change it.
+func (s *State) Steering(board string) *boardpb.Command {
+	if !s.Unsettled(board) {
+		return nil
+	}
+	f, _ := followUpTable.on(s.boards[board]).get(followUpID(steeringLeft, ""))
+	return f.GetCommand()
+}
+
+// PutSteering stores that step, or with nil ends the command.
+func (x *Txn) PutSteering(next *boardpb.Command) {
+	if f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); next != nil {
+		x.putFollowUp(f)
+	} else {
+		x.endFollowUp(f)
+	}
+}
+
+// Steered returns the counts of a command, or nil. Change only a copy of them.
+func (x *Txn) Steered(id string) *boardpb.Steered {
+	v, _ := lookup(x, steeredTable, id)
+	return v
+}
+
+// PutSteered stores them. The oldest give way, since their callers have gone.
+func (x *Txn) PutSteered(v *boardpb.Steered) {
+	if v.Rev = x.Head(); x.Steered(v.Id) == nil && steeredTable.on(x.b).len() >= maxSteered {
+		var oldest *boardpb.Steered
+		steeredTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Steered]) bool {
+			if oldest == nil || r.newest().Rev < oldest.Rev {
+				oldest = r.newest()
+			}
+			return true
+		})
+		x.DropSteered(oldest.Id)
+	}
+	steeredTable.put(x, v.Id, v, false)
+}
+
+// DropSteered forgets them.
+func (x *Txn) DropSteered(id string) { steeredTable.put(x, id, nil, true) }
+
+// HashOf is State.BodyHash.
+func (x *Txn) HashOf(c *boardpb.Command) [16]byte { return x.s.BodyHash(c) }

@@ -1,0 +1,109 @@
+package steer
+
+import (
+	"encoding/hex"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// From feature level 4 on, the board takes the further steps of a command by itself, and grants nothing until
+// the last one. A worker can then start nothing that a later step would have changed, even if the caller is slow
+// or has gone. The caller still sends its steps, as released clients do, and they fetch the counts.
+
+// selectionOf is nil for a command that is not on items.
+func selectionOf(c *boardpb.Command) *boardpb.Selection {
+	switch o := c.Op.(type) {
+	case *boardpb.Command_CancelItems:
+		return o.CancelItems.GetItems()
+	case *boardpb.Command_RetryItems:
+		return o.RetryItems.GetItems()
+	case *boardpb.Command_EditItems:
+		return o.EditItems.GetItems()
+	}
+	return nil
+}
+
+// commandID is the same for all steps of a command.
+func commandID(x *state.Txn) string {
+	c := proto.CloneOf(&boardpb.Command{Op: x.Command().Op})
+	selectionOf(c).From, selectionOf(c).UpToRev = "", 0
+	hash := x.HashOf(c)
+	return board.Caller(x) + "!" + hex.EncodeToString(hash[:])
+}
+
+// countsFor finds the counts that the Txn's command comes to fetch, or returns nil.
+func countsFor(x *state.Txn) *boardpb.Steered {
+	if from := selectionOf(x.Command()).GetFrom(); from != "" {
+		if counts := x.Steered(commandID(x)); counts.GetTold() == from {
+			return counts
+		}
+	}
+	return nil
+}
+
+// FetchesCounts tells whether the Txn's command only asks how far the board has got.
+func FetchesCounts(x *state.Txn) bool { return countsFor(x) != nil }
+
+// begin takes the first step of a command, or answers a later one of its caller.
+func begin(x *state.Txn) *boardpb.Result {
+	if counts := countsFor(x); counts != nil {
+		if counts.Ended {
+			x.DropSteered(counts.Id)
+		} else {
+			x.PutSteered(&boardpb.Steered{Id: counts.Id, Told: counts.From, From: counts.From})
+		}
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: sum(counts.Tally, nil), Key: counts.From, Version: selectionOf(x.Command()).UpToRev}
+	}
+	x.Steer()
+	r := takeStep(x)
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Key != "" {
+		x.PutSteering(nextStep(x.Command(), r))
+		x.PutSteered(&boardpb.Steered{Id: commandID(x), Told: r.Key, From: r.Key})
+	}
+	return r
+}
+
+func nextStep(c *boardpb.Command, r *boardpb.Result) *boardpb.Command {
+	next := proto.CloneOf(c)
+	selectionOf(next).From, selectionOf(next).UpToRev = r.Key, r.Version
+	return next
+}
+
+// CarryOn takes the stored step that is the Txn's command. A refusal ends the command in front of that step,
+// so the caller sends it next and hears the refusal for itself.
+func CarryOn(x *state.Txn) {
+	c := x.Command()
+	if selectionOf(c) == nil || board.Check(c) != nil { // only in a forged file
+		x.PutSteering(nil)
+		return
+	}
+	x.Steer()
+	r, id := stepOrNil(x), commandID(x)
+	counts := &boardpb.Steered{Id: id, Told: x.Steered(id).GetTold(), From: selectionOf(c).From, Tally: x.Steered(id).GetTally(), Ended: true}
+	if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
+		counts.From, counts.Tally, counts.Ended = r.Key, sum(counts.Tally, r.Tally), r.Key == ""
+	} else {
+		x.Discard()
+	}
+	if x.PutSteered(counts); counts.Ended {
+		x.PutSteering(nil)
+	} else {
+		x.PutSteering(nextStep(c, r))
+	}
+}
+
+// stepOrNil treats a panic as a refusal, as the machine does for a step that a caller sends.
+func stepOrNil(x *state.Txn) *boardpb.Result {
+	defer func() { _ = recover() }()
+	return takeStep(x)
+}
+
+// sum adds two tallies, which may be nil.
+func sum(a, b *boardpb.Tally) *boardpb.Tally {
+	return &boardpb.Tally{Changed: a.GetChanged() + b.GetChanged(), Dependents: a.GetDependents() + b.GetDependents(), Held: a.GetHeld() + b.GetHeld(),
+		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped()}
+}

@@ -1,0 +1,65 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// settleWait is how long a read of the queue waits for a change of many items to end. It is shorter than a client's
+// first try. A read that waits in vain shows how far the change has got.
+const settleWait = time.Second
+
+// settledFor lets a caller see all that its last write did to the statuses of items.
+func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, view *state.View) *state.View {
+	if !view.Unsettled() || request.Consistency == wirepb.Consistency_CONSISTENCY_STALE {
+		return view
+	}
+	switch request.Query.(type) {
+	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Why, *wirepb.ReadRequest_Graph,
+		*wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Stats, *wirepb.ReadRequest_Describe:
+		view, _ = awaitSettled(ctx, n, view, request.Board, settleWait)
+	}
+	return view
+}
+
+// SettledForBackup waits for a View that an older client can store, since its feature level cannot hold half of a
+// change. The board "" stands for all.
+func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
+	if _, older := BackupLevel(ctx, view); !older {
+		return view, nil
+	}
+	view, settled := awaitSettled(ctx, n, view, board, limits.UnavailableAfter)
+	if !settled {
+		return nil, refusal.NotDone("a change of many items is under way, which this client is too old to back up",
+			"repeat it when the change has ended, or use the new raftboard binary")
+	}
+	return view, nil
+}
+
+func awaitSettled(ctx context.Context, n *node.Node, view *state.View, board string, within time.Duration) (_ *state.View, settled bool) {
+	if until, set := ctx.Deadline(); set {
+		within = min(within, time.Until(until)-answerEarly)
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	for view.Unsettled() && (board == "" || view.Board(board).Unsettled()) {
+		if changed := n.Changed(); n.View() == view {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+		if ctx.Err() != nil {
+			return view, false
+		}
+		view = n.View()
+	}
+	return view, true
+}
