@@ -16,7 +16,8 @@ const maxSelectedKeys = 1024
 type Selection struct {
 	// Pattern passes over the items that cannot be changed, and Steered counts them. A single key is refused instead.
 	Pattern string
-	// Keys stand instead of a pattern. For Retry, put prerequisites before the items that need them.
+	// Keys stand instead of a pattern. Each 1,024 are an operation of their own, and workers can claim between two. So put
+	// the items that wait for others first for Cancel, and last for Retry.
 	Keys []string
 	// Statuses replaces the statuses that the operation takes by default.
 	Statuses []boardpb.ItemStatus
@@ -34,7 +35,7 @@ type Steered struct {
 	Dependents uint64 // other items that Cancel cancelled with them
 	Held       uint64 // leases that Cancel ended, or items that Edit left alone because they are held
 	Forbidden  uint64 // items that the caller may not change
-	Skipped    uint64 // items that Retry left alone, because they have lost their input or would wait for themselves
+	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, or would wait for themselves
 }
 
 // CancelOptions are the options of Cancel.
@@ -46,8 +47,9 @@ type CancelOptions struct {
 // Cancel withdraws the selected items that are not done. A holder loses its lease in the same commit, so
 // it can hand in no result.
 //
-// Cancel, Retry and Edit work in bounded steps, so other writes go on meanwhile. After an error, Steered counts
-// the steps that were acknowledged, and a second call does the rest. An orchestrator or an operator may change
+// Cancel, Retry and Edit work in bounded steps, so other writes go on meanwhile. From feature level 4 on, the board
+// grants nothing between two steps, and takes them all even if ctx ends. After an error, Steered counts the steps
+// that were acknowledged, and a second call does whatever is left. An orchestrator or an operator may change
 // any item, and others only the items that they posted. The cluster must be at feature level 3.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -32,6 +33,7 @@ func BenchmarkSteering(b *testing.B) {
 		b.Fatal("-steering-items and -steering-rounds take 1 or more")
 	}
 	b.Run("bulk", func(b *testing.B) { startSteering(b, *steeringRounds).bulk(*steeringItems) })
+	b.Run("fanout", func(b *testing.B) { startSteering(b, *steeringRounds).fanOut(*steeringItems) })
 	b.Run("claim", func(b *testing.B) { startSteering(b, *steeringRounds).claimBehind(*steeringItems, 400) })
 	b.Run("rate", func(b *testing.B) { startSteering(b, *steeringRounds).underRate(200, time.Second, 5) })
 }
@@ -41,10 +43,11 @@ func TestTheSteeringBenchmarkAddsUpAtASmallSize(t *testing.T) {
 	got := &reportedMetrics{T: t, byUnit: map[string]float64{}}
 	s := startSteering(got, 1)
 	s.bulk(10)
+	s.fanOut(10)
 	s.claimBehind(10, 2)
 	s.underRate(4, 20*time.Millisecond, 2)
 	for _, unit := range []string{"cancel-x-post", "retry-parked-x-post", "retry-cancelled-x-post", "edit-x-post", "cancel-write-p99-ms",
-		"pause-write-max-ms", "x-behind-paused", "x-behind-running-limit", "x-behind-rate-limit", "x-behind-assigned", "grants/s"} {
+		"pause-write-max-ms", "x-behind-paused", "x-behind-running-limit", "x-behind-rate-limit", "x-behind-assigned", "grants/s", "dependents-write-p99-ms"} {
 		if n := got.byUnit[unit]; n == 0 || math.IsNaN(n) || math.IsInf(n, 0) {
 			t.Errorf("%s is %v", unit, n)
 		}
@@ -121,13 +124,7 @@ func (s *steeringBench) bulk(items int) {
 			s.b.Fatalf("the operation counted %+v, want %d changed items", got, n)
 		}
 	}
-	_, small := s.roomyBoard("small")
-	write := func() {
-		res, err := small.Set(ctx, "results/scale/x", []byte("1"), client.SetOptions{Overwrite: true})
-		if res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-			s.b.Errorf("a small write was answered with %v, %v", res, err)
-		}
-	}
+	write := s.smallWriter()
 	figures, writes := roundFigures{}, map[string][]time.Duration{}
 	for round := range s.rounds {
 		board, loop := s.roomyBoard(fmt.Sprint("bulk-", round))
@@ -161,6 +158,21 @@ func (s *steeringBench) bulk(items int) {
 		s.check(err)
 	}
 	s.reportMedians(figures)
+	s.reportWrites(writes)
+}
+
+// smallWriter writes to a board of its own.
+func (s *steeringBench) smallWriter() func() {
+	_, small := s.roomyBoard(fmt.Sprint("small-", rand.Uint32()))
+	return func() {
+		res, err := small.Set(s.b.Context(), "results/scale/x", []byte("1"), client.SetOptions{Overwrite: true})
+		if res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+			s.b.Errorf("a small write was answered with %v, %v", res, err)
+		}
+	}
+}
+
+func (s *steeringBench) reportWrites(writes map[string][]time.Duration) {
 	for name, took := range writes { // of all rounds together, because a median would hide a rare stall
 		slices.Sort(took)
 		s.b.ReportMetric(took[len(took)*99/100].Seconds()*1000, name+"-write-p99-ms")

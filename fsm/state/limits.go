@@ -61,7 +61,7 @@ const (
 	MaxEnqueue       = 256           // items of one Enqueue
 	MaxEnqueueNeeds  = 4096          // needs of those items together
 	MaxNeeds         = 1024          // of one item
-	MaxDependents    = 100_000       // unfinished items that need one item: its completion unblocks them in one commit
+	MaxDependents    = 100_000       // unfinished items that need one item: claims wait while its completion unblocks them
 	MaxBacklogs      = 64            // lists whose progress a board remembers
 	BacklogKeptMs    = 3_600_000     // how long it remembers a complete one
 	BacklogIdleMs    = 86_400_000    // how long a purge spares what an unfinished one is going to need

@@ -22,7 +22,7 @@ class Steered(Record):
 
     `dependents` were cancelled along with the `changed` items. `held` counts the leases that a cancel
     ended, or the items that an edit left alone. You may not change the `forbidden` items, and a retry
-    `skipped` those that have lost their input or would wait for themselves.
+    `skipped` those that have lost their input or a prerequisite, or would wait for themselves.
     """
 
     changed: int
@@ -127,7 +127,7 @@ class SteeringCalls(Client):
             raise Error(answer)
         left_alone = {
             "only their poster, an orchestrator or an operator may change them": answer.get("forbidden", 0),
-            "they have lost their input, or would wait for themselves": answer.get("skipped", 0),
+            "they have lost their input or a prerequisite, or would wait for themselves": answer.get("skipped", 0),
             "they are held, so edit them once their attempts end": answer.get("held", 0) if verb == "edit" else 0,
         }
         steered = Steered.parse(answer | {"left_alone": sum(left_alone.values())})

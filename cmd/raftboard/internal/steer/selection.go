@@ -121,7 +121,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	a.console.ShowProgress("")
 	if err != nil {
 		if total.Changed+total.Dependents > 0 && !s.DryRun {
-			a.console.WarnOfLoss("%s before it stopped, and perhaps one more batch; run the command again to %s the rest", act.summary(s, total), act.verb)
+			a.console.WarnOfLoss("%s before it stopped, and the board may have gone on; run the command again to %s the rest", act.summary(s, total), act.verb)
 			if act.verb == "retry" && slices.Contains(s.Statuses, done) {
 				a.console.WarnOfLoss("a second run also retries the items that workers have completed again by then")
 			}
@@ -189,7 +189,7 @@ func (a *app) leftOut(act action, s selection, total client.Steered) error {
 	var reasons, hints []string
 	if total.Skipped > 0 {
 		failure.Status = exitcode.State
-		reasons = append(reasons, cli.CountOf(total.Skipped, "item")+" whose input is lost, or that would form a cycle")
+		reasons = append(reasons, cli.CountOf(total.Skipped, "item")+" whose input or prerequisite is lost, or that would form a cycle")
 		hints = append(hints, a.console.Hint("{claims $pattern --all} lists the items, and a retry of one key says what is in its way", s.Pattern))
 	}
 	if total.Forbidden > 0 {

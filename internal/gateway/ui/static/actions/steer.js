@@ -19,7 +19,7 @@ import { nameOf, selectionOf, targetFacts } from "./target.js";
 const leftAlone = ({ route }, { forbidden, skipped, held }) =>
   [
     forbidden && `${plural(forbidden, "item")} that you did not post. Changing those needs the role orchestrator or operator.`,
-    skipped && `${plural(skipped, "item")} whose input is gone, or that would wait for themselves.`,
+    skipped && `${plural(skipped, "item")} whose input or prerequisite is gone, or that would wait for themselves.`,
     route === "edit" && held && `${plural(held, "held item")}. Release those first.`,
   ].filter(Boolean);
 
