@@ -42,6 +42,7 @@ unpack() {
   [ -e "$1/cmd/raftboard/ports_test.go" ] || cp cmd/raftboard/ports_test.go "$1/cmd/raftboard"
   for other in "${releases[@]:0:index+1}"; do
     [ ! -d "$testdata/overlay/$other" ] || cp -R "$testdata/overlay/$other/." "$1"
+    edit "$other/recorder.sed" "$1"/fsm/*_test.go
   done
   for other in "${releases[@]:index}"; do
     edit "$other/scripts.sed" "$1"/cmd/raftboard/testdata/script/*.txtar
@@ -80,7 +81,7 @@ check_api() {
 
 check_logs() {
   local recordings
-  recordings=$cache/logs-$release-$(checksum "$testdata"/overlay/*/fsm)
+  recordings=$cache/logs-$release-$(checksum "$testdata"/overlay/*/fsm "$testdata"/edits/*/recorder.sed)
   once "$recordings" record
   COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 ./deploy/internal/compat/logs "$@"
 }

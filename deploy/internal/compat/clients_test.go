@@ -35,29 +35,34 @@ func (c *cluster) newOperations() (errs []error) {
 	c.t.Helper()
 	loop, err := c.board().OpenLoop(c.t.Context(), client.LoopOptions{TTL: time.Hour})
 	must(c.t, err)
-	for level, command := range map[uint32]*boardpb.Command{
+	commands := map[uint32]*boardpb.Command{
 		2: {Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/z-enqueued", Value: []byte("1"), DelayMs: 1}}}}},
 		3: {Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/z-limited", MaxAttempts: 2}}},
-	} {
-		if level > oldLevel() {
+		4: nil, // it only corrects rules, which the replay of logs guards
+	}
+	for level := oldLevel() + 1; level <= fsm.MaxLevel; level++ {
+		command, listed := commands[level]
+		if !listed {
+			c.t.Fatalf("add an operation of feature level %d to newOperations, or nil if the level has none", level)
+		}
+		if command != nil {
 			errs = append(errs, succeeded(loop.Do(c.t.Context(), command)))
 		}
-	}
-	if len(errs) != int(fsm.MaxLevel-oldLevel()) {
-		c.t.Fatalf("add an operation of feature level %d to newOperations", fsm.MaxLevel)
 	}
 	return errs
 }
 
-func (c *cluster) useNewOperations() {
+func (c *cluster) useNewOperations() (used bool) {
 	c.t.Helper()
-	must(c.t, errors.Join(c.newOperations()...))
+	errs := c.newOperations()
+	must(c.t, errors.Join(errs...))
 	// A backup for level 1 is refused while a delay runs, and board time passes only with the next entry of the log.
 	b := c.board()
 	c.await("the delay of the new item is over", func() bool {
 		queue, _, err := b.Queue(c.t.Context(), "claims/z-*", client.ReadOptions{})
 		return err == nil && queue.GetCounts().GetDelayed() == 0
 	})
+	return len(errs) > 0
 }
 
 func (c *cluster) wantNewOperationsRefused(advice string) {
@@ -98,7 +103,7 @@ func TestAReleasedNodeStillExportsForACallerWhoAcceptsAStaleCopy(t *testing.T) {
 func TestAMixedClusterRefusesABackupOfAHigherLevelOnEveryNode(t *testing.T) {
 	t.Parallel()
 	fresh := startCluster(t, 1, newBinary)
-	fresh.useNewOperations()
+	higher := fresh.useNewOperations()
 	file := fresh.run(newBinary, "board snapshot default")
 
 	mixed := startCluster(t, 2, oldBinary)
@@ -109,7 +114,7 @@ func TestAMixedClusterRefusesABackupOfAHigherLevelOnEveryNode(t *testing.T) {
 	must(t, err)
 	digest, err := hex.DecodeString(head.Digest)
 	must(t, err)
-	if _, err := restore.Finish(t.Context(), head.Rev, digest, ""); errors.Is(err, client.ErrBadRequest) != (oldLevel() < fsm.MaxLevel) {
+	if _, err := restore.Finish(t.Context(), head.Rev, digest, ""); errors.Is(err, client.ErrBadRequest) != higher {
 		t.Errorf("the restore gives %v", err)
 	}
 	mixed.awaitSameState()

@@ -68,9 +68,22 @@ type cluster struct {
 	nodes []*localcluster.Node
 	addrs []string
 	flags []string
+
+	founded bool // by --init: the nodes use TLS and tokens, and the command line uses its saved login
 }
 
 func startCluster(t *testing.T, size int, binary string, flags ...string) *cluster {
+	t.Helper()
+	c := newCluster(t, size, flags...)
+	for i := range size {
+		c.spawn(i, binary)
+	}
+	c.awaitHealthy()
+	return c
+}
+
+// newCluster gives the nodes their names and ports, and starts none.
+func newCluster(t *testing.T, size int, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, dir: t.TempDir(), flags: flags}
 	ports, releasePorts, err := localcluster.ReservePorts(2 * size)
@@ -80,10 +93,6 @@ func startCluster(t *testing.T, size int, binary string, flags ...string) *clust
 		n := &localcluster.Node{Name: fmt.Sprint("n", i), GRPC: fmt.Sprint("127.0.0.1:", ports[2*i]), Raft: fmt.Sprint("127.0.0.1:", ports[2*i+1])}
 		c.nodes, c.addrs = append(c.nodes, n), append(c.addrs, n.GRPC)
 	}
-	for i := range size {
-		c.spawn(i, binary)
-	}
-	c.awaitHealthy()
 	return c
 }
 
@@ -94,8 +103,10 @@ func (c *cluster) spawn(i int, binary string, flags ...string) {
 	if n.Process != nil {
 		n.Stop(patience)
 	}
-	args := []string{"demo-node", "--node-name", n.Name, "--data-dir", n.Name, "--grpc-addr", n.GRPC, "--raft-addr", n.Raft,
-		"--admin-addr=", "--auth=off", "--bootstrap-expect", fmt.Sprint(len(c.nodes)), "--join", strings.Join(c.addrs, ",")}
+	args := []string{"demo-node", "--node-name", n.Name, "--data-dir", n.Name, "--grpc-addr", n.GRPC, "--raft-addr", n.Raft, "--admin-addr="}
+	if !c.founded {
+		args = append(args, "--auth=off", "--bootstrap-expect", fmt.Sprint(len(c.nodes)), "--join", strings.Join(c.addrs, ","))
+	}
 	var err error
 	n.Process, err = localcluster.Spawn(os.Getenv(binary), c.dir, n.Name, slices.Concat(args, c.flags, flags)...)
 	must(c.t, err)
@@ -114,6 +125,9 @@ func (c *cluster) try(binary, line string) (string, error) {
 	var stderr strings.Builder
 	cmd.Dir, cmd.Stderr = c.dir, &stderr
 	cmd.Env = []string{"RAFTBOARD_AS=w1", "RAFTBOARD_ENDPOINTS=" + strings.Join(c.addrs, ",")}
+	if c.founded {
+		cmd.Env = []string{"HOME=" + c.dir}
+	}
 	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("raftboard %s: %w: %s", line, err, &stderr)

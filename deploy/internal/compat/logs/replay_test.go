@@ -112,7 +112,8 @@ func (rec *recording) differs(t *testing.T, i int, released, now string) {
 func decision(r *boardpb.Result) string {
 	tally := r.GetTally()
 	text := fmt.Sprintln(r.GetOutcome(), r.GetCode(), r.GetRev(), r.GetKey(), r.GetVersion(), r.GetGeneration(), r.GetReplayed(), string(r.GetValue()),
-		tally.GetPosted(), tally.GetExisting(), tally.GetDifferent(), tally.GetPurged(), tally.GetPurgedResults(), tally.GetNeeded())
+		tally.GetPosted(), tally.GetExisting(), tally.GetDifferent(), tally.GetPurged(), tally.GetPurgedResults(), tally.GetNeeded(),
+		tally.GetRestored(), tally.GetChanged(), tally.GetDependents(), tally.GetHeld(), tally.GetForbidden(), tally.GetSkipped())
 	for _, part := range r.GetResults() {
 		text += decision(part)
 	}
