@@ -90,6 +90,7 @@ func forEachClaimWay(t *testing.T, test func(t *testing.T, take func() (finish f
 }
 
 func TestAnAbandonedClaimLeavesAloneWhatTheLoopHeldBefore(t *testing.T) {
+	t.Parallel()
 	forEachClaimWay(t, func(t *testing.T, take func() finisher, abandon func() func()) {
 		finish, heal := take(), abandon()
 		heal()
@@ -100,6 +101,7 @@ func TestAnAbandonedClaimLeavesAloneWhatTheLoopHeldBefore(t *testing.T) {
 }
 
 func TestAClaimThatFollowsAnAbandonedOneKeepsItsLease(t *testing.T) {
+	t.Parallel()
 	forEachClaimWay(t, func(t *testing.T, take func() finisher, abandon func() func()) {
 		time.AfterFunc(10*time.Millisecond, abandon())
 		finish := take()

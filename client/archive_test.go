@@ -12,6 +12,7 @@ import (
 )
 
 func TestArchivedMessagesResolveToTheirDigest(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx, b := background(t), dial(t, cluster, "op", cluster.Addrs()...).Board("default")

@@ -29,6 +29,7 @@ func (b *jobBoard) wantParked(key string, reason ...string) {
 
 // The first item comes from a plain claim, the second with a completion, and the third after a wait.
 func TestTheBoardParksAnItemWhoseLastAttemptTheWorkerDoesNotEnd(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/good", "jobs/b")
 		b.enqueue(&boardpb.Item{Key: "jobs/c", DelayMs: 30_000})
@@ -46,6 +47,7 @@ func TestTheBoardParksAnItemWhoseLastAttemptTheWorkerDoesNotEnd(t *testing.T) {
 }
 
 func TestAReopenedItemGetsAllItsAttemptsAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 12, RetryAfter: time.Millisecond}
@@ -68,6 +70,7 @@ func TestAReopenedItemGetsAllItsAttemptsAgain(t *testing.T) {
 }
 
 func TestAClaimWithALimitIsRefusedBelowLevel3AndParksFromThenOn(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c", "jobs/d", "jobs/e")
@@ -94,6 +97,7 @@ func TestAClaimWithALimitIsRefusedBelowLevel3AndParksFromThenOn(t *testing.T) {
 }
 
 func TestWorkParksAnItemAtOnceIfItsResultIsTooLarge(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			settings := jobSettings(0, 0)
@@ -117,6 +121,7 @@ func TestWorkParksAnItemAtOnceIfItsResultIsTooLarge(t *testing.T) {
 }
 
 func TestAFunctionThatDoesNotReturnFailsItsAttemptAndStopsTheWorker(t *testing.T) {
+	t.Parallel()
 	for _, leave := range []func(){runtime.Goexit, func() { panic("boom") }} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
@@ -135,6 +140,7 @@ func TestAFunctionThatDoesNotReturnFailsItsAttemptAndStopsTheWorker(t *testing.T
 }
 
 func TestAWorkerWithoutALimitWarnsOnceOfAnItemThatKeepsFailing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		var warnings []string
@@ -152,6 +158,7 @@ func TestAWorkerWithoutALimitWarnsOnceOfAnItemThatKeepsFailing(t *testing.T) {
 }
 
 func TestAPanicThatLeavesWorkAbortsTheOtherSlots(t *testing.T) {
+	t.Parallel()
 	for _, leave := range []func(){runtime.Goexit, func() { panic("boom") }} {
 		synctest.Test(t, func(t *testing.T) {
 			b := boardWithHook(t, func(text string) string {

@@ -84,6 +84,7 @@ func noPassword(text string) string {
 }
 
 func TestABatchGivesEachItemItsOwnOutcome(t *testing.T) {
+	t.Parallel()
 	for level, commands := range map[uint32]int{2: 1 + 6 + 5, 3: 2} { // at level 2: the refused batch, the claims and the endings
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0))
@@ -112,6 +113,7 @@ func TestABatchGivesEachItemItsOwnOutcome(t *testing.T) {
 }
 
 func TestARefusedResultLeavesTheRestOfItsBatchStanding(t *testing.T) {
+	t.Parallel()
 	for bad, want := range map[string]string{`{`: "failed", `"hunter2"`: "failed", string(jsonOfSize(600 << 10)): "parked", string(jsonOfSize(2 << 20)): "parked"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := boardWithHook(t, noPassword)
@@ -128,6 +130,7 @@ func TestARefusedResultLeavesTheRestOfItsBatchStanding(t *testing.T) {
 }
 
 func TestABatchThatIsTooLargeForOneCommandIsSplit(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ items, size, commands int }{{300, 8, 2 + 2}, {5, 400 << 10, 2 + 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 3, jobSettings(0, 0))
@@ -148,6 +151,7 @@ func TestABatchThatIsTooLargeForOneCommandIsSplit(t *testing.T) {
 }
 
 func TestBatchCallsRefuseWhatCannotBeMeant(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
 		ctx, loop := t.Context(), b.loop()
@@ -168,6 +172,7 @@ func TestBatchCallsRefuseWhatCannotBeMeant(t *testing.T) {
 }
 
 func TestClaimBatchWaitsForItsFirstItemOnly(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		loop, opts := b.loop(), client.ClaimOptions{Wait: time.Minute}
@@ -183,6 +188,7 @@ func TestClaimBatchWaitsForItsFirstItemOnly(t *testing.T) {
 }
 
 func TestClaimBatchKeepsRetriedItemsApartOnRequest(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(3, 8)
@@ -201,6 +207,7 @@ func TestClaimBatchKeepsRetriedItemsApartOnRequest(t *testing.T) {
 }
 
 func TestTheGrantsOfAnUnansweredBatchAreGivenBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(3, 8)
@@ -216,6 +223,7 @@ func TestTheGrantsOfAnUnansweredBatchAreGivenBack(t *testing.T) {
 }
 
 func TestABatchUnderAnIdempotencyKeyTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0))
@@ -245,6 +253,7 @@ func TestABatchUnderAnIdempotencyKeyTakesEffectOnce(t *testing.T) {
 }
 
 func TestAReusedIdempotencyKeyFailsNoItemOfABatch(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(2, 8)
@@ -261,6 +270,7 @@ type lateError struct{ ready chan struct{} }
 func (e lateError) Error() string { <-e.ready; return "late" }
 
 func TestTwoBatchesThatFinishTheSameItemBothReturn(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(2, 8)

@@ -19,6 +19,7 @@ import (
 // F-19: every node writes the same board to the last byte but for who wrote it when, and
 // what was written folds to the digest the live board has.
 func TestEveryNodeExportsTheBoardAndItReplaysToTheSameDigest(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -68,6 +69,7 @@ func TestEveryNodeExportsTheBoardAndItReplaysToTheSameDigest(t *testing.T) {
 // F-33: what was closed stays closed whoever leads, is read and exported by every node, and
 // whoever held work there hears of it at once.
 func TestAClosedBoardIsReadAndTakesNoWritesWhoeverLeads(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

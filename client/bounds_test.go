@@ -19,6 +19,7 @@ import (
 )
 
 func TestEveryEndedLeaseIsReportedOnceHoweverManyEnd(t *testing.T) {
+	t.Parallel()
 	for _, size := range []struct{ loops, each int }{{70, state.MaxUntold}, {1, 10 * state.MaxUntold}} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
@@ -47,6 +48,7 @@ func TestEveryEndedLeaseIsReportedOnceHoweverManyEnd(t *testing.T) {
 }
 
 func TestOneShotClientsReportAnEndingOnceAndTheHolderStillHearsOfIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
@@ -74,6 +76,7 @@ func TestOneShotClientsReportAnEndingOnceAndTheHolderStillHearsOfIt(t *testing.T
 }
 
 func TestAClientOfManyBoardsStillNoticesAReset(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, c := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...)
@@ -91,6 +94,7 @@ func TestAClientOfManyBoardsStillNoticesAReset(t *testing.T) {
 }
 
 func TestAPhaseNamesItsInputAfterManyOtherPhasesWereRead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
@@ -122,6 +126,7 @@ func TestAPhaseNamesItsInputAfterManyOtherPhasesWereRead(t *testing.T) {
 }
 
 func TestASlowConsumerGetsToTheEndOfALongSnapshot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const entries = 600
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
@@ -150,6 +155,7 @@ func TestASlowConsumerGetsToTheEndOfALongSnapshot(t *testing.T) {
 }
 
 func TestADurationBelowAMillisecondIsNotTakenForTheDefault(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		l := openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{TTL: time.Microsecond})
@@ -160,6 +166,7 @@ func TestADurationBelowAMillisecondIsNotTakenForTheDefault(t *testing.T) {
 }
 
 func TestARetryUnderAForgottenLoopIsUnknownAndTheLoopHasEnded(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		l := openLoop(t, s.client(client.Config{}, "n1:1"), client.LoopOptions{})
@@ -178,6 +185,7 @@ func TestARetryUnderAForgottenLoopIsUnknownAndTheLoopHasEnded(t *testing.T) {
 }
 
 func TestAWatchSaysThatAPurgedValueIsGone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
@@ -209,6 +217,7 @@ func (w stalledWriter) Write(p []byte) (int, error) {
 }
 
 func TestExportsThatAreTooManyOrTooSlowAreRefusedAndPassLater(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, b := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...).Board("")

@@ -55,6 +55,7 @@ func endsWithin(t *testing.T, lease *client.Lease, d time.Duration) error {
 }
 
 func TestALongLeaseEndsWithinTwoSecondsOfACancelOrAForcedRelease(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
 		loop := b.loopWith(client.LoopOptions{TTL: time.Hour})
@@ -83,6 +84,7 @@ func TestALongLeaseEndsWithinTwoSecondsOfACancelOrAForcedRelease(t *testing.T) {
 }
 
 func TestMoreLoopsThanOneReadTakesAllHearOfACancel(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		leases := make([]*client.Lease, client.LoopsPerCommand+10)
@@ -103,6 +105,7 @@ func TestMoreLoopsThanOneReadTakesAllHearOfACancel(t *testing.T) {
 }
 
 func TestEndingsAreReadOnlyForLongLeasesOfRenewedLoopsAndRarelyFromOldNodes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		node, c := s.nodes["n1:1"], s.client(client.Config{}, "n1:1")
@@ -148,6 +151,7 @@ func TestEndingsAreReadOnlyForLongLeasesOfRenewedLoopsAndRarelyFromOldNodes(t *t
 }
 
 func TestWorkReportsACancelledItemWhateverItsFunctionReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/deaf", "jobs/early-failure", "jobs/early-result", "jobs/listens", "jobs/postpones", "jobs/rest")
 		var last client.WorkProgress
@@ -178,6 +182,7 @@ func TestWorkReportsACancelledItemWhateverItsFunctionReturns(t *testing.T) {
 }
 
 func TestACancelAndACompletionHaveOneWinnerAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
 		items, loop, lead := jobItems(40), b.loopWith(client.LoopOptions{TTL: time.Hour}), b.lead()
@@ -215,6 +220,7 @@ func TestACancelAndACompletionHaveOneWinnerAcrossALeaderChange(t *testing.T) {
 }
 
 func TestAModelIsToldWhyItCannotWorkOnAnItem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/cancelled", "jobs/paused")
 		b.enqueue(&boardpb.Item{Key: "jobs/assigned", Assignee: "bob"})

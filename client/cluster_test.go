@@ -30,6 +30,7 @@ func ok(t testing.TB, what string, res *boardpb.Result, err error) *boardpb.Resu
 }
 
 func TestAWorkersDayOnARealClusterSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		c := dial(t, cluster, "w1", cluster.Addrs()...)
@@ -90,6 +91,7 @@ func TestAWorkersDayOnARealClusterSurvivesTheLeader(t *testing.T) {
 }
 
 func TestTheClusterFaceStepsDownAndTellsWhoLeads(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -120,6 +122,7 @@ func TestTheClusterFaceStepsDownAndTellsWhoLeads(t *testing.T) {
 }
 
 func TestALoopOpenedAgainUnderItsNonceGoesOnAndRenewsNothingItNoLongerWorksOn(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -32,6 +32,7 @@ func (b *jobBoard) wantItem(key string, status boardpb.ItemStatus, generation ui
 }
 
 func TestWorkTakesOneCommitForEachItemAndTwoAtLevel1(t *testing.T) {
+	t.Parallel()
 	for level, commits := range map[uint32]uint64{1: 2, 2: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
@@ -49,6 +50,7 @@ func TestWorkTakesOneCommitForEachItemAndTwoAtLevel1(t *testing.T) {
 }
 
 func TestAWorkerThatStopsLeavesTheNextItemUntried(t *testing.T) {
+	t.Parallel()
 	for when, grants := range map[string]uint64{"at work": 0, "in OnItem": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
@@ -67,6 +69,7 @@ func TestAWorkerThatStopsLeavesTheNextItemUntried(t *testing.T) {
 }
 
 func TestCompleteAndClaimNextAnswersAlikeAtBothLevels(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b")
@@ -93,6 +96,7 @@ func TestCompleteAndClaimNextAnswersAlikeAtBothLevels(t *testing.T) {
 }
 
 func TestTheNextItemOfAnUnansweredCompletionIsGivenBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
 		lease := claim(t, t.Context(), b.loop(), "jobs/a", time.Hour)
@@ -109,6 +113,7 @@ func TestTheNextItemOfAnUnansweredCompletionIsGivenBack(t *testing.T) {
 }
 
 func TestACompletionDoesNotOvertakeALineThatIsLongerThanOneCommitServes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
 		lease := claim(t, t.Context(), b.loop(), "jobs/a", time.Hour)
@@ -135,6 +140,7 @@ func TestACompletionDoesNotOvertakeALineThatIsLongerThanOneCommitServes(t *testi
 }
 
 func TestTheItemThatACompletionClaimsCountsAsRead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
 		reader := dial(t, b.cluster, "w2", b.cluster.Addrs()...).Board("jobs")
@@ -145,6 +151,7 @@ func TestTheItemThatACompletionClaimsCountsAsRead(t *testing.T) {
 
 // The completion gives up after a minute. The answers come back while the worker tries it a second time.
 func TestADrainingWorkerGivesBackTheNextItemOfAnUnansweredCompletion(t *testing.T) {
+	t.Parallel()
 	for outage := 61 * time.Second; outage <= 65*time.Second; outage += time.Second {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
@@ -167,6 +174,7 @@ func (b *jobBoard) loseAnswersFor(d time.Duration) {
 }
 
 func TestWorkDoesNotBeginUnderALeaseThatRanOutOnItsWay(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: 15 * time.Second}, func(ctx context.Context, l *client.Lease) (client.Done, error) {

@@ -20,6 +20,7 @@ func forAnItem(l *client.Loop) func(context.Context, client.ClaimOptions) (*clie
 }
 
 func TestAProgramThatDiesInAWaitHoldsNoLease(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"", "its-own-key"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 2, jobSettings(0, 0))
@@ -37,6 +38,7 @@ func TestAProgramThatDiesInAWaitHoldsNoLease(t *testing.T) {
 }
 
 func TestKeepalivesRenewALeaseThatWasWaitedFor(t *testing.T) {
+	t.Parallel()
 	for level := uint32(1); level <= 3; level++ {
 		for _, key := range []string{"", "its-own-key"} {
 			synctest.Test(t, func(t *testing.T) {
@@ -65,6 +67,7 @@ func TestKeepalivesRenewALeaseThatWasWaitedFor(t *testing.T) {
 }
 
 func TestAClaimThatNeedNotWaitTakesOneCommit(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		l, err := b.OpenLoop(t.Context(), client.LoopOptions{Manual: true})
@@ -79,6 +82,7 @@ func TestAClaimThatNeedNotWaitTakesOneCommit(t *testing.T) {
 }
 
 func TestAClaimWhoseGrantLapsedUnseenGoesOn(t *testing.T) {
+	t.Parallel()
 	for _, taken := range []bool{false, true} {
 		t.Run(fmt.Sprint("taken by another: ", taken), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -111,6 +115,7 @@ func TestAClaimWhoseGrantLapsedUnseenGoesOn(t *testing.T) {
 }
 
 func TestTheRetryOfAWaitingClaimDoesNotTakeTheKeyAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		l, err := b.OpenLoop(t.Context(), client.LoopOptions{})
@@ -137,6 +142,7 @@ func TestTheRetryOfAWaitingClaimDoesNotTakeTheKeyAgain(t *testing.T) {
 }
 
 func TestTheRetryOfAWaitingClaimOfSeveralKeysLosesOnlyThoseThatEnded(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
 		l := b.loopOf("w2")
@@ -172,6 +178,7 @@ func forBoth(l *client.Loop) func(context.Context, client.ClaimOptions) (*client
 }
 
 func TestALapsedGrantLeavesAloneWhatTheLoopHeldBefore(t *testing.T) {
+	t.Parallel()
 	for _, cancelled := range []bool{false, true} {
 		t.Run(fmt.Sprint("cancelled: ", cancelled), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -204,6 +211,7 @@ func TestALapsedGrantLeavesAloneWhatTheLoopHeldBefore(t *testing.T) {
 }
 
 func TestAWaiterGetsItsOwnDurationAfterAKilledWaiterOfItsLoop(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		theirs, l := claim(t, t.Context(), b.loopOf("w3"), "jobs/a", time.Hour), b.loopOf("w2")
@@ -222,6 +230,7 @@ func TestAWaiterGetsItsOwnDurationAfterAKilledWaiterOfItsLoop(t *testing.T) {
 }
 
 func TestAWaitingTakeoverLeavesTheKeyToANewerOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		theirs := claim(t, t.Context(), b.loopOf("w3"), "jobs/a", time.Hour)

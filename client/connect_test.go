@@ -51,6 +51,7 @@ func everyKindOfCall(t *testing.T) map[string]func(*client.Client) error {
 }
 
 func TestDeadEndpointsArePassedQuicklyAndEachIsReportedOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		writeOnce(t, dial(t, cluster, "w1", cluster.Addrs()...))
@@ -81,6 +82,7 @@ func TestDeadEndpointsArePassedQuicklyAndEachIsReportedOnce(t *testing.T) {
 }
 
 func TestEveryKindOfCallGivesUpAlikeWhenAllEndpointsAreDead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		dead := deadEndpoints(t, cluster)
@@ -97,6 +99,7 @@ func TestEveryKindOfCallGivesUpAlikeWhenAllEndpointsAreDead(t *testing.T) {
 }
 
 func TestASlowOnStateDelaysNoCallAndHearsOfEverySessionInOrder(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		writeOnce(t, dial(t, cluster, "w1", cluster.Addrs()...))

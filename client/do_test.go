@@ -30,6 +30,7 @@ func appendTo(ctx context.Context, l *client.Loop) (*boardpb.Result, error) {
 }
 
 func TestT34ALostAnswerIsAskedForAgainUnderTheSameIdentityAtAnotherNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse {
@@ -69,6 +70,7 @@ func lastAppend(n *scripted) *boardpb.Command {
 }
 
 func TestT36AnAnswerIsBelievedByIdentityAndNotByComparingValues(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		first := true
@@ -91,6 +93,7 @@ func TestT36AnAnswerIsBelievedByIdentityAndNotByComparingValues(t *testing.T) {
 }
 
 func TestACommandWithoutAnIdentityIsNotRepeatedAfterALostAnswerAndOneWithAKeyIs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse { return unavailable(c, perhaps) })
@@ -120,6 +123,7 @@ func TestACommandWithoutAnIdentityIsNotRepeatedAfterALostAnswerAndOneWithAKeyIs(
 }
 
 func TestTheClientGoesToTheLeaderThatAnAnswerNames(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		leader := &wirepb.Leader{NodeId: "id-n2:1", GrpcAddr: "n2:1", Term: 4}
@@ -141,6 +145,7 @@ func TestTheClientGoesToTheLeaderThatAnAnswerNames(t *testing.T) {
 }
 
 func TestT74ANodeThatSwallowsPacketsAndOneWithoutALeaderCostATryAndNotTheCall(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1", "n3:1", "n4:1", "n5:1")
 		s.nodes["n1:1"].lis.setSwallow(true)
@@ -196,6 +201,7 @@ func mute(_ *wirepb.WatchRequest, stream watchStream) error {
 }
 
 func TestT74WithoutAMajorityAnywhereACallIsUnavailableWithinFiveSecondsAndNamesEachCause(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse { return unavailable(c, no) })
@@ -218,6 +224,7 @@ func TestT74WithoutAMajorityAnywhereACallIsUnavailableWithinFiveSecondsAndNamesE
 }
 
 func TestASlowNodeIsAskedAgainWithMoreTimeAndACallNeverOutlivesItsDeadline(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse { return nil })
@@ -240,6 +247,7 @@ func TestASlowNodeIsAskedAgainWithMoreTimeAndACallNeverOutlivesItsDeadline(t *te
 }
 
 func TestCallsThatWereQueuedWhenTheSessionEndedAreNotDoneAndTheOthersUnknown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse { return nil })
@@ -263,6 +271,7 @@ func TestCallsThatWereQueuedWhenTheSessionEndedAreNotDoneAndTheOthersUnknown(t *
 }
 
 func TestAfterGoodbyePendingCallsAreAnsweredAndNewOnesGoElsewhere(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		s.nodes["n2:1"].play((*call).routine)
@@ -308,6 +317,7 @@ func TestAfterGoodbyePendingCallsAreAnsweredAndNewOnesGoElsewhere(t *testing.T) 
 }
 
 func TestA257thCallOfALoopWaitsAndAPoolTakesIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		release := make(chan struct{})
@@ -369,6 +379,7 @@ func TestA257thCallOfALoopWaitsAndAPoolTakesIt(t *testing.T) {
 }
 
 func TestAnAbandonedCallRaisesTheFloorPastItself(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		var mu sync.Mutex
@@ -400,6 +411,7 @@ func TestAnAbandonedCallRaisesTheFloorPastItself(t *testing.T) {
 }
 
 func TestReadsNeverGoBackwards(t *testing.T) {
+	t.Parallel()
 	missing := &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND}
 	reset := &boardpb.Result{Code: boardpb.Code_CODE_RESET, Incarnation: "earlier"}
 	for name, behind := range map[string]*wirepb.ReadResponse{
@@ -434,6 +446,7 @@ func TestReadsNeverGoBackwards(t *testing.T) {
 }
 
 func TestAResetIsSaidAndNeverFollowedInSilence(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		current := "a"
@@ -465,6 +478,7 @@ func TestAResetIsSaidAndNeverFollowedInSilence(t *testing.T) {
 }
 
 func TestARefusedSessionEndsTheCallAtOnceAndASilentlyClosedOneDoesNot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		st, err := status.New(codes.Unauthenticated, "no name was stated").WithDetails(

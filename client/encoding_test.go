@@ -14,6 +14,7 @@ import (
 )
 
 func TestTextThatIsNotUTF8IsRefusedAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const latin1 = "caf\xe9"
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
@@ -43,6 +44,7 @@ func TestTextThatIsNotUTF8IsRefusedAtOnce(t *testing.T) {
 }
 
 func TestAnExportReportsAFailedWriteOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, b := background(t), dial(t, cluster, "op", cluster.Addrs()...).Board("default")

@@ -14,6 +14,7 @@ import (
 // X-8 on every node, with a change of leader between two executions: a list, the feed and the
 // phases of each show its own, an unfiltered one all.
 func TestExecutionsAreToldApartOnEveryNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

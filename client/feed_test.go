@@ -15,6 +15,7 @@ import (
 )
 
 func TestT52APausedWatcherMissesNothingThroughRestartsOfAllNodes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -93,6 +94,7 @@ func TestT52APausedWatcherMissesNothingThroughRestartsOfAllNodes(t *testing.T) {
 }
 
 func TestAWatchFromASnapshotSeesEveryVersionOnceThroughAFailover(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -140,6 +142,7 @@ func TestAWatchFromASnapshotSeesEveryVersionOnceThroughAFailover(t *testing.T) {
 }
 
 func TestACompactedStartIsRefusedAndNamesTheOldestRevision(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)
@@ -164,6 +167,7 @@ func TestACompactedStartIsRefusedAndNamesTheOldestRevision(t *testing.T) {
 }
 
 func TestT74AClientOnACutOffMemberAndADeadEndpointProceedsViaTheOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 5})
 		leader := cluster.Leader()

@@ -46,6 +46,7 @@ func addLine(ctx context.Context, l *client.Loop, line string) error {
 // SPEC 6.12 tests 2 and 16: writers that replace a whole file overwrite nobody, whatever happens to
 // the leader.
 func TestSixteenWritersOfOneFileLoseNothingAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const writers, lines = 16, 6
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
@@ -98,6 +99,7 @@ func everyLineOnce(t *testing.T, got []string, writers, lines int) {
 // SPEC 6.12 test 5, trials T-33 and T-34: appends of ten members all land, once and whole, also where
 // answers are lost.
 func TestT33AppendsToOneFileAllLandOnceAlsoWhenAnswersAreLost(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const members, lines = 10, 50
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
@@ -157,6 +159,7 @@ func mixedWrite(ctx context.Context, l *client.Loop, member, n int) (*boardpb.Re
 // SPEC 6.12-16: a thousand writes of all kinds while the leader is killed twice. Each is acknowledged once,
 // with the next version of its file, and nobody is told to look at what only he wrote.
 func TestAThousandMixedWritesAgreeThroughTwoFailovers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const members, writes = 10, 100
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
@@ -210,6 +213,7 @@ func TestAThousandMixedWritesAgreeThroughTwoFailovers(t *testing.T) {
 
 // SPEC SM-52: the hook decides nothing, and adds a notice only where the member goes on.
 func TestTheNoticeHookLeavesTheDecisionAlone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)
@@ -250,6 +254,7 @@ func TestTheNoticeHookLeavesTheDecisionAlone(t *testing.T) {
 // A view whose answer was lost is repeated, and if the file changed in between there is no text to answer
 // with. That is no empty file: the client looks again.
 func TestAViewWhoseTextIsGoneIsTakenAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		views := 0

@@ -12,6 +12,7 @@ import (
 )
 
 func TestFinishEndsWithItsDeadlineAndCallsTheClusterUnavailable(t *testing.T) {
+	t.Parallel()
 	for _, failure := range []error{nil, errors.New("exit 3"), client.Permanent(errors.New("exit 3")), client.ErrStopWork} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
@@ -29,6 +30,7 @@ func TestFinishEndsWithItsDeadlineAndCallsTheClusterUnavailable(t *testing.T) {
 }
 
 func TestFinishDoesNotRefundAFailureThatComesAfterItsDeadline(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		lease := claim(t, t.Context(), b.loopOf("w2"), "jobs/a", time.Hour)
@@ -42,6 +44,7 @@ func TestFinishDoesNotRefundAFailureThatComesAfterItsDeadline(t *testing.T) {
 }
 
 func TestARefusedResultEndsItsLeaseUnderAnIdempotencyKey(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0))
@@ -67,6 +70,7 @@ func TestARefusedResultEndsItsLeaseUnderAnIdempotencyKey(t *testing.T) {
 }
 
 func TestFinishFailsNoItemForAReusedIdempotencyKey(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		ctx := client.WithIdempotencyKey(t.Context(), "once")

@@ -16,6 +16,7 @@ import (
 )
 
 func TestFollowResultsYieldsEachCompletionOnceWhileTheLeaderIsKilled(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		c, items := dial(t, cluster, "orc", cluster.Addrs()...), numberedItems(40)
@@ -49,6 +50,7 @@ func TestFollowResultsYieldsEachCompletionOnceWhileTheLeaderIsKilled(t *testing.
 }
 
 func TestFollowResultsMarksWhatRetentionRemovedBeforeItWasRead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		c, ctx := dial(t, cluster, "orc", cluster.Addrs()...), t.Context()
@@ -75,6 +77,7 @@ func TestFollowResultsMarksWhatRetentionRemovedBeforeItWasRead(t *testing.T) {
 }
 
 func TestPostAllRefusesAListThatCannotFitBeforeItWrites(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		c, ctx, items := dial(t, cluster, "orc", cluster.Addrs()...), t.Context(), numberedItems(600)

@@ -13,6 +13,7 @@ import (
 // A fork is made once although the leader goes, is the same on every node, and a lease of the
 // source neither holds nor fences anything in it.
 func TestAForkGoesOnByItselfAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -28,6 +28,7 @@ func (c atTheGrant) Value(key any) any {
 }
 
 func TestAClaimThatIsCancelledAtItsGrantDoesNotConfirmIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		l := b.loopOf("w2")
@@ -48,6 +49,7 @@ func TestAClaimThatIsCancelledAtItsGrantDoesNotConfirmIt(t *testing.T) {
 }
 
 func TestAClaimThatIsCancelledInItsConfirmationGivesBackOnlyWhatIsNew(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
 		theirs, l := claim(t, t.Context(), b.loopOf("w3"), "jobs/b", time.Hour), b.loopOf("w2")
@@ -70,6 +72,7 @@ func TestAClaimThatIsCancelledInItsConfirmationGivesBackOnlyWhatIsNew(t *testing
 }
 
 func TestACancelledClaimOfAnAttachedLoopReturnsAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		opened := b.loopOf("w2")
@@ -93,6 +96,7 @@ func TestACancelledClaimOfAnAttachedLoopReturnsAtOnce(t *testing.T) {
 }
 
 func TestCloseEndsTheLoopAfterACancelledWaitForNews(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		l := b.loopOf("w2")
@@ -109,6 +113,7 @@ func TestCloseEndsTheLoopAfterACancelledWaitForNews(t *testing.T) {
 }
 
 func TestCloseKeepsTimeForItsOwnCommand(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		l := b.loopOf("w2")

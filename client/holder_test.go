@@ -14,6 +14,7 @@ import (
 )
 
 func TestT17AWorkersStopOnARealClusterLetsNobodyElseInBeforeTheItemIsDone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -66,6 +67,7 @@ func TestT17AWorkersStopOnARealClusterLetsNobodyElseInBeforeTheItemIsDone(t *tes
 }
 
 func TestT19NothingIsHeldTwoTTLsAfterTheWorkEnded(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -110,6 +112,7 @@ func TestT19NothingIsHeldTwoTTLsAfterTheWorkEnded(t *testing.T) {
 }
 
 func TestT20LostIsToldWhileAllNodesAreDownAndTheProcessClaimsAgainLater(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -141,6 +144,7 @@ func TestT20LostIsToldWhileAllNodesAreDownAndTheProcessClaimsAgainLater(t *testi
 }
 
 func TestT25AfterALongGapTheFirstCallTellsThatTheLeaseIsOver(t *testing.T) {
+	t.Parallel()
 	for name, taken := range map[string]bool{"nobody took it": false, "w2 took it": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -183,6 +187,7 @@ func TestT25AfterALongGapTheFirstCallTellsThatTheLeaseIsOver(t *testing.T) {
 }
 
 func TestT26ALapseIsToldToItsHolderByTheNextReadAndOnlyOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestHTTPURLsFindsANodeThatHasOnlyJustFoundedItsCluster(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1, Later: true}, func(t *testing.T, cluster *gatewaytest.Cluster) {
 		cluster.Restart(0)
 		c := dial(t, cluster.Cluster, "ann", cluster.Addrs()...)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestAWaitForAMessageOutlastsAnOutage(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		ann := b.agent("ann")

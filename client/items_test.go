@@ -12,6 +12,7 @@ import (
 )
 
 func TestT16AnItemThatLapsedThreeTimesIsParkedAcrossALeaderChangeAndNotDropped(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -69,6 +70,7 @@ func TestT16AnItemThatLapsedThreeTimesIsParkedAcrossALeaderChangeAndNotDropped(t
 }
 
 func TestT05WhatIsHeldIsNeverOfferedThroughALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -106,6 +108,7 @@ func inLoop(c *boardpb.Command, l *client.Loop) *boardpb.Command {
 }
 
 func TestSeveralKeysAreClaimedAllOrNoneAndKeptAliveThroughALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

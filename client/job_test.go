@@ -16,6 +16,7 @@ import (
 )
 
 func TestALongForkOrImportGivesItsTrueAnswer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// Slow links make each step of a job take virtual time.
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3, Hop: 20 * time.Millisecond})

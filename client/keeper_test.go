@@ -15,6 +15,7 @@ import (
 )
 
 func TestT75AnIdleClientAndAnIdleWatchKeepTheirOneConnectionForHours(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		n := s.nodes["n1:1"]
@@ -58,6 +59,7 @@ func TestT75AnIdleClientAndAnIdleWatchKeepTheirOneConnectionForHours(t *testing.
 }
 
 func TestALeaseClaimedInATransactionIsKeptWhileItsContextLives(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)
@@ -94,6 +96,7 @@ func TestALeaseClaimedInATransactionIsKeptWhileItsContextLives(t *testing.T) {
 }
 
 func TestCloseEndsCallsInFlightWatchesAndRenewals(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		s.nodes["n1:1"].watches([]*wirepb.WatchResponse{opened(1)})
@@ -143,6 +146,7 @@ func TestCloseEndsCallsInFlightWatchesAndRenewals(t *testing.T) {
 }
 
 func TestALeaseIsReleasedOrFailedAndThenNotRenewed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)
@@ -190,6 +194,7 @@ func TestALeaseIsReleasedOrFailedAndThenNotRenewed(t *testing.T) {
 }
 
 func TestAnOperatorsActIsRepeatedElsewhereOnlyIfItWasNotDone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1", "n3:1")
 		s.nodes["n1:1"].lis.cut(true) // cannot be reached: not done

@@ -36,6 +36,7 @@ func concurrently(t *testing.T, callers, n int, do func(i int) error) {
 }
 
 func TestThirtyThousandWritesWithoutALoopEachHappenOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const writes = 30_000
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
@@ -54,6 +55,7 @@ func TestThirtyThousandWritesWithoutALoopEachHappenOnce(t *testing.T) {
 }
 
 func TestOneShotClientsLeaveNoKeysOnACrowdedBoard(t *testing.T) {
+	t.Parallel()
 	for name, write := range map[string]func(context.Context, *client.Client, string) (*boardpb.Result, error){
 		"in an attached loop": func(ctx context.Context, c *client.Client, loop string) (*boardpb.Result, error) {
 			return c.Board("default").AttachLoop(loop).Do(ctx, anAppend())
@@ -89,6 +91,7 @@ func TestOneShotClientsLeaveNoKeysOnACrowdedBoard(t *testing.T) {
 }
 
 func TestADelayedCopyOfAWriteDoesNotRunAfterItsClientClosed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, other := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...).Board("default")

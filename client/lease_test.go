@@ -46,6 +46,7 @@ func renewals(n *scripted) (rounds int, letGo []string) {
 }
 
 func TestT20LostIsSignalledByTheClientsOwnClockWithoutAnyServer(t *testing.T) {
+	t.Parallel()
 	for name, away := range map[string]func(*scripted){
 		"all nodes stop":                 func(n *scripted) { n.lis.cut(true) },
 		"packets are dropped silently":   func(n *scripted) { n.lis.setSwallow(true) },
@@ -105,6 +106,7 @@ func onlyClaims(c *call) *wirepb.SessionResponse {
 }
 
 func TestT21FailedRenewalsAreFollowedByOthersUntilTheDeadline(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		var round atomic.Int32
@@ -152,6 +154,7 @@ func TestT21FailedRenewalsAreFollowedByOthersUntilTheDeadline(t *testing.T) {
 }
 
 func TestT19RenewalEndsWithTheWork(t *testing.T) {
+	t.Parallel()
 	ends := map[string]func(ctx context.Context, l *client.Loop, t *testing.T) *client.Lease{
 		"the work function returns": func(ctx context.Context, l *client.Loop, t *testing.T) *client.Lease {
 			ctx, done := context.WithCancel(ctx)
@@ -198,6 +201,7 @@ func TestT19RenewalEndsWithTheWork(t *testing.T) {
 }
 
 func TestAGrantThatNobodyAwaitsIsReleasedAndNotRenewedBefore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		n := s.nodes["n1:1"]
@@ -252,6 +256,7 @@ func TestAGrantThatNobodyAwaitsIsReleasedAndNotRenewedBefore(t *testing.T) {
 }
 
 func TestAGrantAboveTheFloorIsRenewedByHeartbeat(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		stuck := make(chan struct{})
@@ -290,6 +295,7 @@ func TestAGrantAboveTheFloorIsRenewedByHeartbeat(t *testing.T) {
 }
 
 func TestT26AnEndingIsToldOnceWhateverAnswerBringsIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		ended := []*boardpb.Ended{{Key: "claims/m", Generation: 1, Cause: boardpb.EndedBy_ENDED_BY_TAKEOVER, TMs: 5, WallMs: 1_700_000_000_000}}
@@ -322,6 +328,7 @@ func TestT26AnEndingIsToldOnceWhateverAnswerBringsIt(t *testing.T) {
 }
 
 func TestAnEndingToldByTheOwnClockIsNotRepeatedWhenTheServerTellsItToo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		n := s.nodes["n1:1"]
@@ -345,6 +352,7 @@ func TestAnEndingToldByTheOwnClockIsNotRepeatedWhenTheServerTellsItToo(t *testin
 }
 
 func TestARefusedWriteUnderALeaseEndsIt(t *testing.T) {
+	t.Parallel()
 	for code, lost := range map[boardpb.Code]bool{
 		boardpb.Code_CODE_STALE_LEASE: true, boardpb.Code_CODE_LEASE_EXPIRED: true, boardpb.Code_CODE_NO_LEASE: true,
 		boardpb.Code_CODE_NOT_HOLDER: true, boardpb.Code_CODE_LOOP_ENDED: true, boardpb.Code_CODE_TOO_LARGE: false,
@@ -372,6 +380,7 @@ func TestARefusedWriteUnderALeaseEndsIt(t *testing.T) {
 }
 
 func TestAReplayedGrantCountsFromTheAnswerAndAReplayedWriteRenewsNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse {
@@ -401,6 +410,7 @@ func TestAReplayedGrantCountsFromTheAnswerAndAReplayedWriteRenewsNothing(t *test
 }
 
 func TestT75OneKeepaliveRenewsAllLoopsOfABoardWithAllTheirLeases(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		c := s.client(client.Config{}, "n1:1")
@@ -427,6 +437,7 @@ func TestT75OneKeepaliveRenewsAllLoopsOfABoardWithAllTheirLeases(t *testing.T) {
 }
 
 func TestALoopThatTheServerEndedLosesItsLeasesAndSaysSo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		var over atomic.Bool

@@ -9,6 +9,7 @@ import (
 )
 
 func TestALeaseRunsOutAlsoIfAnotherHandleOfItsLoopHasClaimedItAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(1, 8)

@@ -61,6 +61,7 @@ func (n *letGoNode) answer(c *call) *wirepb.SessionResponse {
 const manyLeases = 600
 
 func TestT07LoopsThatLetManyLeasesGoAreRenewedAndKeepTheOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		n := &letGoNode{t: t, letGo: map[string]bool{}, renewed: map[string]int{}, away: true}
@@ -94,6 +95,7 @@ func TestT07LoopsThatLetManyLeasesGoAreRenewedAndKeepTheOthers(t *testing.T) {
 // A loop that is opened again lets go all it held, also what stands on later pages: what
 // stayed behind would be renewed for ever, with nobody working on it.
 func TestAllPagesOfALoopsLeasesAreRead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		pages := map[string]*wirepb.LoopAnswer{

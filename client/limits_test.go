@@ -66,6 +66,7 @@ func TestTheFullestKeepaliveOfTheClientIsTheFullestTheNodesTake(t *testing.T) {
 }
 
 func TestWhoHasNoIdempotencyKeysLeftEndsTheWorkItHolds(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
 		c, ctx := dial(t, cluster, "w1", cluster.Addrs()...), background(t)

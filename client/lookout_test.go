@@ -21,6 +21,7 @@ import (
 )
 
 func TestAWriteOutlastsASilentLeaderByLittle(t *testing.T) {
+	t.Parallel()
 	const ms, rounds = time.Millisecond, 7
 	for name, test := range map[string]struct {
 		options         clustertest.Options
@@ -103,6 +104,7 @@ func writesAt(ctx context.Context, t *testing.T, node wirepb.BoardClient) func(k
 }
 
 func TestTheClientStaysWithALeaderThatIsOnlySlow(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{})
 		c, err := client.Dial(client.Config{Endpoints: cluster.Addrs(), As: "w1", Dialer: cluster.Dialer("w1"), OnState: func(s client.State) {
@@ -124,6 +126,7 @@ func TestTheClientStaysWithALeaderThatIsOnlySlow(t *testing.T) {
 
 // Callers with short deadlines give each node up before the election is over, and rest between their tries.
 func TestImpatientCallersFindTheSuccessorAsSoon(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	for name, test := range map[string]struct {
 		killed  bool

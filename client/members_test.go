@@ -40,6 +40,7 @@ func replace(t *testing.T, cluster *clustertest.Cluster, op *client.Cluster, gon
 }
 
 func TestAClientOutlivesEveryNodeOfItsConfig(t *testing.T) {
+	t.Parallel()
 	for _, once := range []struct {
 		name  string
 		write bool // the others only watch
@@ -112,6 +113,7 @@ func ledBy(addr string, term uint64) func(*call) *wirepb.SessionResponse {
 }
 
 func TestTheEndpointsFollowTheMembersAndNothingUnderWayIsCut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1", "n3:1", "n4:1")
 		c := s.client(client.Config{}, "n1:1", "n2:1")
@@ -154,6 +156,7 @@ func TestTheEndpointsFollowTheMembersAndNothingUnderWayIsCut(t *testing.T) {
 }
 
 func TestAWatchKeepsAnEndpointThatIsNoMemberAnyMore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1", "n3:1")
 		c := s.client(client.Config{}, "n1:1")
@@ -201,6 +204,7 @@ func TestAWatchKeepsAnEndpointThatIsNoMemberAnyMore(t *testing.T) {
 }
 
 func TestAClientInUseAsksForTheMembersNowAndThenAndAnIdleOneNever(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		n := s.nodes["n1:1"]
@@ -244,6 +248,7 @@ func TestAClientInUseAsksForTheMembersNowAndThenAndAnIdleOneNever(t *testing.T) 
 }
 
 func TestAListThatIsOlderOrOfAnotherClusterOrEmptyChangesNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		n := s.nodes["n1:1"]
@@ -269,6 +274,7 @@ func TestAListThatIsOlderOrOfAnotherClusterOrEmptyChangesNothing(t *testing.T) {
 }
 
 func TestWhatANodeSaysOfMembersIsBoundedAndChecked(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		c := s.client(client.Config{}, "n1:1")
@@ -303,6 +309,7 @@ func TestWhatANodeSaysOfMembersIsBoundedAndChecked(t *testing.T) {
 }
 
 func TestUnderAnOlderServerTheHundredthLeaderIsLearned(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		addrs := []string{"n1:1"}
 		for i := range 100 {
@@ -328,6 +335,7 @@ func TestUnderAnOlderServerTheHundredthLeaderIsLearned(t *testing.T) {
 }
 
 func TestALeaderThatMovedIsFoundAtItsNewAddress(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1", "n3:1")
 		c := s.client(client.Config{}, "n1:1", "n2:1")
@@ -351,6 +359,7 @@ func TestALeaderThatMovedIsFoundAtItsNewAddress(t *testing.T) {
 }
 
 func TestAClientReturnsToItsProxyAtOnceIfNoMemberIsInReach(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		follower, leader := cluster.Addr(cluster.Follower()), cluster.Addr(cluster.Leader())

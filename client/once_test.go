@@ -57,6 +57,7 @@ func (c *losingConn) Read(b []byte) (int, error) {
 }
 
 func TestT34LostRepliesNeitherDoubleNorLoseAnEffectAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const items = 60
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3, Configure: func(_ int, c *transport.Config) {
@@ -159,6 +160,7 @@ func cutReplies(cluster *clustertest.Cluster, host string, cut bool, nodes ...in
 }
 
 func TestT36OfTwoEqualWritesWithLostRepliesOneIsOkAndTheOtherAConflict(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -203,6 +205,7 @@ func TestT36OfTwoEqualWritesWithLostRepliesOneIsOkAndTheOtherAConflict(t *testin
 }
 
 func TestT29AReleaseThatIsLostOrRepeatedNeverTouchesAnothersHold(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -256,6 +259,7 @@ func release(key string, generation uint64) *boardpb.Command {
 }
 
 func TestKV7FourWritersThatConflictReportItAfterThreeRetries(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -304,6 +308,7 @@ func TestKV7FourWritersThatConflictReportItAfterThreeRetries(t *testing.T) {
 }
 
 func TestABusyLeaderIsWaitedForLongerThanNoLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		start := time.Now()

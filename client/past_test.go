@@ -14,6 +14,7 @@ import (
 // F-28: any node tells what was there at a rev, also one that leads since a minute, and one
 // that was given a snapshot.
 func TestEveryNodeReadsABoardAsItWasBeforeTheLeaderDied(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -23,6 +23,7 @@ func phaseWrite(patch string, read uint64) *boardpb.PhaseWrite {
 
 // SPEC 3.7-4 at every node, and a lock that a change of leader leaves where it was.
 func TestAPhaseIsReadOnceItIsCompletedAndItsLockOutlivesALeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -73,6 +74,7 @@ func TestAPhaseIsReadOnceItIsCompletedAndItsLockOutlivesALeader(t *testing.T) {
 }
 
 func TestAnOwnerTakesACompletedPhaseUpAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)
@@ -104,6 +106,7 @@ func TestAnOwnerTakesACompletedPhaseUpAgain(t *testing.T) {
 
 // SPEC 3.7-8 with real nodes, at a fortieth of its size; fsm has it in full.
 func TestEightWritersOfDistinctKeysLoseNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const writers, each = 8, 25
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
@@ -146,6 +149,7 @@ func TestEightWritersOfDistinctKeysLoseNothing(t *testing.T) {
 // SPEC PH-15, PH-16: a conflict that is left to a supervisor is one, although the answer was lost
 // with the leader; until it is decided nobody else writes the keys, and others go on.
 func TestAnEscalatedConflictSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -194,6 +198,7 @@ func TestAnEscalatedConflictSurvivesTheLeader(t *testing.T) {
 // one record of the audit, and those that made one name just what the versions before and behind
 // them differ in: data and audit are of one commit.
 func TestAuditAndDataAgreeWhateverIsKilled(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -262,6 +267,7 @@ func TestAuditAndDataAgreeWhateverIsKilled(t *testing.T) {
 // A lock whose answer was lost is given back, unless its caller asked again: a loop that lives on
 // would renew it for ever, with nobody working on the phase.
 func TestALockThatNobodyAwaitsIsGivenBack(t *testing.T) {
+	t.Parallel()
 	for _, again := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStage(t, "n1:1")
@@ -301,6 +307,7 @@ func TestALockThatNobodyAwaitsIsGivenBack(t *testing.T) {
 // PH-11: the client names what it read, so a phase that is completed after its holder read what
 // became of a reopened one is not stale, and one whose holder did not is.
 func TestAPhaseIsBuiltFromWhatItsHolderRead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAPollAtALaggingFollowerMissesNoAcknowledgedWrite(t *testing.T) {
+	t.Parallel()
 	for _, lag := range []time.Duration{time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})

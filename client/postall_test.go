@@ -33,6 +33,7 @@ func echoItems(t *testing.T, loop *client.Loop, n int) {
 }
 
 func TestPostAllSplitsByCountNeedsAndBytesAndSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		b := dial(t, cluster, "orc", cluster.Addrs()...).Board("default")
@@ -70,6 +71,7 @@ func TestPostAllSplitsByCountNeedsAndBytesAndSurvivesTheLeader(t *testing.T) {
 }
 
 func TestAnInterruptedPostAllRepeatsPurgedItemsOnlyWhenItStartsAfresh(t *testing.T) {
+	t.Parallel()
 	for afresh, want := range map[bool]client.Posted{false: {New: 44, Existing: 256}, true: {New: 53, Existing: 247}} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
@@ -99,6 +101,7 @@ func TestAnInterruptedPostAllRepeatsPurgedItemsOnlyWhenItStartsAfresh(t *testing
 }
 
 func TestPostAllWaitsForRoomAndResultsAndPurgeGoThroughEveryPage(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		c, ctx, items := dial(t, cluster, "orc", cluster.Addrs()...), t.Context(), numberedItems(1100)

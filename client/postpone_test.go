@@ -13,6 +13,7 @@ import (
 )
 
 func TestAPostponedItemWaitsAndKeepsItsAttempt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(1, 0), "jobs/a")
 		var last client.WorkProgress
@@ -47,6 +48,7 @@ func TestAPostponedItemWaitsAndKeepsItsAttempt(t *testing.T) {
 }
 
 func TestRetryAfterTakesAnyDelayThatAServerMayName(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		loop := b.loop()
@@ -61,6 +63,7 @@ func TestRetryAfterTakesAnyDelayThatAServerMayName(t *testing.T) {
 }
 
 func TestBelowLevel3APostponementIsReportedAndFailsTheItemWithItsDelay(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
 		var reported error

@@ -12,6 +12,7 @@ import (
 // F-18, F-31: what was built on a wrong finding is found on every node, before and after the
 // leader dies.
 func TestAPoisonedFindingIsTracedAndMarkedOnEveryNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

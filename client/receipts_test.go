@@ -18,6 +18,7 @@ import (
 // SPEC 1.8 test 5, F-26: a thousand gets are one command of a node and count as a thousand; every way of
 // being shown what another wrote is known, on every node, also when the leader went.
 func TestWhoReadWhatIsKnownOnEveryNodeAfterTheLeaderWent(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -111,6 +112,7 @@ func want(t *testing.T, b *client.Board, ref, readers string) {
 
 // F-26: every way of being shown what another wrote leaves a receipt, and what did not fit is counted.
 func TestEveryWayOfBeingShownWhatAnotherWroteLeavesAReceipt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx := background(t)

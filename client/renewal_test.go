@@ -12,6 +12,7 @@ import (
 )
 
 func TestLateAcknowledgementsKeepLeases(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		lease, delay time.Duration
 		loops        int

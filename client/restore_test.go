@@ -19,6 +19,7 @@ import (
 // incarnation, for handles, for cursors and for generations, on the cluster it came from and
 // on a fresh one, whose board time is far behind; across a leader change in the middle.
 func TestARestoredBoardIsAnotherIncarnation(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -18,6 +18,7 @@ func (b *jobBoard) rule(op *boardpb.QueueSet) {
 }
 
 func TestClaimsWaitForRulesOnTheBoardAndWhenTheyMustPoll(t *testing.T) {
+	t.Parallel()
 	for _, polls := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/paused", "jobs/run-1", "jobs/run-2", "jobs/rate-1", "jobs/rate-2", "jobs/open-1"), t.Context()
@@ -70,6 +71,7 @@ func TestClaimsWaitForRulesOnTheBoardAndWhenTheyMustPoll(t *testing.T) {
 }
 
 func TestUntilEmptyWaitsThroughAPauseAndForAnOpenQueue(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
 		b.enqueue(&boardpb.Item{Key: "jobs/theirs", Assignee: "bob"})

@@ -17,6 +17,7 @@ import (
 // A process with thousands of loops sends one keepalive for 256 of them, and one that has to be heard
 // of at once does not bring all the others along.
 func TestAThousandLoopsAreRenewedByAFewCommands(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		var mu sync.Mutex
@@ -64,6 +65,7 @@ func TestAThousandLoopsAreRenewedByAFewCommands(t *testing.T) {
 
 // T-75: a thousand loops hold five leases each while the leader changes.
 func TestT75ThousandsOfLeasesLiveThroughALeaderChangeAndRenewalsCostFewEntries(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -44,6 +44,7 @@ func atOnce(leases []*client.Lease, f func(i int, l *client.Lease)) {
 }
 
 func TestWorkSharesCommitsAndDoesEachItemOnceThroughLostAnswersAndALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const items, slots = 600, 24
 		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
@@ -86,6 +87,7 @@ func TestWorkSharesCommitsAndDoesEachItemOnceThroughLostAnswersAndALeaderChange(
 }
 
 func TestALoneSlotWaitsForNothingButItsOwnAnswer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(6, 8)
@@ -106,6 +108,7 @@ func TestALoneSlotWaitsForNothingButItsOwnAnswer(t *testing.T) {
 }
 
 func TestABurstFillsAllIdleSlotsInAFewRoundTrips(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const slots = 100
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
@@ -129,6 +132,7 @@ func TestABurstFillsAllIdleSlotsInAFewRoundTrips(t *testing.T) {
 }
 
 func TestCallsThatShareACommitKeepTheirOwnAnswers(t *testing.T) {
+	t.Parallel()
 	// The large values do not fit into one answer, and the hook refuses the whole batch.
 	for _, c := range []struct {
 		size   int
@@ -166,6 +170,7 @@ func TestCallsThatShareACommitKeepTheirOwnAnswers(t *testing.T) {
 }
 
 func TestSlowCallsHoldUpOthersOnlyBriefly(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := boardWithHook(t, func(text string) string {
 			if strings.Contains(text, "slow") {
@@ -192,6 +197,7 @@ func TestSlowCallsHoldUpOthersOnlyBriefly(t *testing.T) {
 }
 
 func TestWhoLeavesASharedBatchGivesItsItemBackAndTheOthersKeepTheirs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(16, 8)

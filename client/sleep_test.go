@@ -10,6 +10,7 @@ import (
 )
 
 func TestALeaseCountsTheTimeThatTheMachineSlept(t *testing.T) {
+	t.Parallel()
 	const duration = time.Minute
 	// After the shorter sleep, the lease would end before its next regular renewal.
 	for sleep, lost := range map[time.Duration]bool{time.Hour: true, duration - 4*time.Second: false} {

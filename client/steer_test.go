@@ -44,6 +44,7 @@ func (b *jobBoard) counts() *boardpb.NamespaceCounts {
 func only(status boardpb.ItemStatus) []boardpb.ItemStatus { return []boardpb.ItemStatus{status} }
 
 func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	const n = 1100
 	for _, byKeys := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -99,6 +100,7 @@ func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
 }
 
 func TestACancelReachesDependentsAndARetryBringsALongChainBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const n = 1100
 		b, ctx, items := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context(), jobItems(n)
@@ -118,6 +120,7 @@ func TestACancelReachesDependentsAndARetryBringsALongChainBack(t *testing.T) {
 }
 
 func TestSteeringThatIsRefusedChangesNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx, items := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context(), jobItems(1100)
 		b.postAll(items...)
@@ -138,6 +141,7 @@ func TestSteeringThatIsRefusedChangesNothing(t *testing.T) {
 }
 
 func TestPurgeKeepsParkedAndCancelledItemsApart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c"), t.Context()
 		res, err := claim(t, ctx, b.loop(), "jobs/a", 0).Park(ctx, "broken")
@@ -154,6 +158,7 @@ func TestPurgeKeepsParkedAndCancelledItemsApart(t *testing.T) {
 }
 
 func TestUntilEmptyNamesTheStepForEachCause(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postAll(&boardpb.Item{Key: "jobs/broken"}, &boardpb.Item{Key: "jobs/dropped"}, &boardpb.Item{Key: "jobs/unwanted"},
@@ -171,6 +176,7 @@ func TestUntilEmptyNamesTheStepForEachCause(t *testing.T) {
 }
 
 func TestFollowResultsWaitsForOpenQueuesAndOtherNamesButNotForCancelledItems(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/cancelled"), t.Context()
 		b.cancel("jobs/cancelled")
@@ -218,6 +224,7 @@ func TestFollowResultsWaitsForOpenQueuesAndOtherNamesButNotForCancelledItems(t *
 }
 
 func TestALastStepOfABacklogRunsAfterItemsThatArePostedLater(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postAll(&boardpb.Item{Key: "jobs/mail", After: []string{"jobs/report"}}, &boardpb.Item{Key: "jobs/report", After: []string{"jobs/page-*"}},
@@ -236,6 +243,7 @@ func TestALastStepOfABacklogRunsAfterItemsThatArePostedLater(t *testing.T) {
 }
 
 func TestPostAllSplitsByNeedsAndAfterEntriesTogether(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, items := newJobBoard(t, 1, 3, jobSettings(0, 0)), jobItems(120)
 		for _, item := range items[:60] {
@@ -251,6 +259,7 @@ func TestPostAllSplitsByNeedsAndAfterEntriesTogether(t *testing.T) {
 }
 
 func TestPostAllRefusesAnImpossibleLastStepBeforeItWrites(t *testing.T) {
+	t.Parallel()
 	for level, want := range map[uint32]error{2: client.ErrNotActive, 3: client.ErrNotFound} {
 		synctest.Test(t, func(t *testing.T) {
 			b, items := newJobBoard(t, 1, level, jobSettings(0, 0)), jobItems(300)
@@ -267,6 +276,7 @@ func TestPostAllRefusesAnImpossibleLastStepBeforeItWrites(t *testing.T) {
 }
 
 func TestARepeatedEditGetsItsFirstAnswer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, once := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), client.WithIdempotencyKey(t.Context(), "edit")
 		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})

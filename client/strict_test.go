@@ -28,6 +28,7 @@ func withoutLease[T any](_ T, res *boardpb.Result, err error) (*boardpb.Result, 
 }
 
 func TestOutcomesAreErrorsOnlyForAStrictClient(t *testing.T) {
+	t.Parallel()
 	for _, strict := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			c, ctx, one := clientOfNewNode(t, strict), t.Context(), []byte("1")
@@ -91,6 +92,7 @@ func TestOutcomesAreErrorsOnlyForAStrictClient(t *testing.T) {
 }
 
 func TestOneClientActsUnderSeveralNames(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := clientOfNewNode(t, true)
 		b := c.Board("")

@@ -49,6 +49,7 @@ func inboxTexts(t *testing.T, of *client.Board, opts client.InboxOptions) (texts
 }
 
 func TestALockIsRenewedThroughAFailoverAndPassesToItsWaiter(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newJobBoard(t, 3, 3, jobSettings(0, 0)), t.Context()
 		first, res, err := b.loop().Lock(ctx, []string{"./src/"}, client.LockOptions{Duration: 20 * time.Second})
@@ -81,6 +82,7 @@ func TestALockIsRenewedThroughAFailoverAndPassesToItsWaiter(t *testing.T) {
 }
 
 func TestALockForAnItemEndsWithItAndAWaiterThatLeavesKeepsNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), t.Context()
 		lease, res, err := b.loop().Claim(ctx, "jobs/a", client.ClaimOptions{})
@@ -114,6 +116,7 @@ func mustLock(ctx context.Context, t *testing.T, l *client.Loop, paths ...string
 }
 
 func TestUnlockingPathsEndsTheContextsOfTheirLocks(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context()
 		l := b.loop()
@@ -135,6 +138,7 @@ func TestUnlockingPathsEndsTheContextsOfTheirLocks(t *testing.T) {
 }
 
 func TestALockThatLeavesItsItemRunsOutOnTheClientToo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), t.Context()
 		l := b.loopWith(client.LoopOptions{TTL: time.Hour, Manual: true})
@@ -154,6 +158,7 @@ func TestALockThatLeavesItsItemRunsOutOnTheClientToo(t *testing.T) {
 }
 
 func TestAnAbandonedRequestDoesNotReviveALockThatWasLetGo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		l := b.loopOf("w2")
@@ -176,6 +181,7 @@ func TestAnAbandonedRequestDoesNotReviveALockThatWasLetGo(t *testing.T) {
 }
 
 func TestARepeatedGrantOfALockThatHasEndedIsLostAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		l, once := b.loop(), client.WithIdempotencyKey(t.Context(), "once")
@@ -185,6 +191,7 @@ func TestARepeatedGrantOfALockThatHasEndedIsLostAtOnce(t *testing.T) {
 }
 
 func TestAnInboxRepeatsUntilItIsMarkedAndAQuestionStaysUntilItIsAnswered(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
 		ann, bob := b.agent("ann"), b.agent("bob")
@@ -223,6 +230,7 @@ func TestAnInboxRepeatsUntilItIsMarkedAndAQuestionStaysUntilItIsAnswered(t *test
 }
 
 func TestEachPieceOfNewsEndsAWaitOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		settings := jobSettings(0, 0)
 		settings.Namespaces = append(settings.Namespaces, &boardpb.Namespace{Pattern: "plan", Mode: boardpb.Mode_MODE_SHARED})

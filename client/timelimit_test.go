@@ -13,6 +13,7 @@ import (
 )
 
 func TestEachAttemptGetsItsWholeTimeLimitAndThenFails(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// The completion of the first item claims the second, and the later attempts follow a wait.
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a-quick", "jobs/b-listens", "jobs/c-deaf")
@@ -48,6 +49,7 @@ func TestEachAttemptGetsItsWholeTimeLimitAndThenFails(t *testing.T) {
 }
 
 func TestATimeLimitEndsTheWorkWhileNoNodeAnswers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		leases, res, err := b.loopWith(client.LoopOptions{TTL: time.Hour}).ClaimAll(t.Context(), []string{"jobs/a", "jobs/b"},
@@ -69,6 +71,7 @@ func TestATimeLimitEndsTheWorkWhileNoNodeAnswers(t *testing.T) {
 }
 
 func TestATimeLimitIsRefusedBelowLevel3(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
 		for _, attempts := range []uint32{0, 3} {

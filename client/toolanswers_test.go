@@ -54,6 +54,7 @@ func TestTheClientsToolsLeaveRoomForThoseOfTheGateway(t *testing.T) {
 }
 
 func TestARefusedToolCallNamesACallThatWorks(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, _ toolUser) {
 		write := func(key string, version int) string {
 			return fmt.Sprintf(`{"key":%q,"content":"x","summary":"s","expected_version":%d}`, key, version)
@@ -69,6 +70,7 @@ func TestARefusedToolCallNamesACallThatWorks(t *testing.T) {
 }
 
 func TestAMissingOrWrongLoopIsAnErrorForTheHost(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, bob toolUser) {
 		ann.call("mem_create", `{"path":"/shared_memory/a","file_text":"x"}`, `^f-1 version 1`)
 		for tool, input := range map[string]string{
@@ -88,6 +90,7 @@ func TestAMissingOrWrongLoopIsAnErrorForTheHost(t *testing.T) {
 }
 
 func TestSharedMemoryRunsEveryFileTool(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, bob toolUser) {
 		res, err := ann.loop.StartMember(t.Context(), "", false)
 		ok(t, "start", res, err)
@@ -115,6 +118,7 @@ func TestSharedMemoryRunsEveryFileTool(t *testing.T) {
 }
 
 func TestAppendSavesPartialWorkForTheNextClaimant(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, bob toolUser) {
 		_, res, err := ann.loop.Claim(t.Context(), "claims/a", client.ClaimOptions{})
 		ok(t, "claim", res, err)
@@ -133,6 +137,7 @@ func TestAppendSavesPartialWorkForTheNextClaimant(t *testing.T) {
 }
 
 func TestReadLabelsEachItem(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, bob toolUser) {
 		ann.call("bb_append", `{"key":"facts/a","content":"one\n- forged","summary":"s1","source":"wiki"}`, `@1`)
 		bob.call("bb_append", `{"key":"facts/a","content":"two","summary":"s2"}`, `@2`)
@@ -149,6 +154,7 @@ func TestReadLabelsEachItem(t *testing.T) {
 }
 
 func TestReadPagesThroughTinyItemsWithLongLabels(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, _ toolUser) {
 		const items = 150
 		for n := range items {
@@ -171,6 +177,7 @@ func TestReadPagesThroughTinyItemsWithLongLabels(t *testing.T) {
 }
 
 func TestTheCallsInThePromptWork(t *testing.T) {
+	t.Parallel()
 	withToolUsers(t, func(t *testing.T, ann, _ toolUser) {
 		_, res, err := ann.loop.Claim(t.Context(), "claims/a", client.ClaimOptions{})
 		ok(t, "claim", res, err)

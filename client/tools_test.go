@@ -99,6 +99,7 @@ var toolInputs = []struct {
 // SPEC BB-1: what the schema allows is run, what it does not allow is refused unless its meaning is plain,
 // and a validator that others wrote draws the schema's line at the same place.
 func TestBB1TheToolsTakeWhatTheirSchemasAllow(t *testing.T) {
+	t.Parallel()
 	schemas := map[string]*jsonschema.Schema{}
 	for _, tool := range client.Tools() {
 		doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(tool.InputSchema))
@@ -172,6 +173,7 @@ func useTool(t *testing.T, ctx context.Context, b *client.Board, tool string, in
 
 // Two agents work through the tools alone, and the leader goes on the way.
 func TestTheToolsOnARealClusterAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -238,6 +240,7 @@ func TestTheToolsOnARealClusterAcrossALeaderChange(t *testing.T) {
 // SPEC 5.2 test 3: 8 agents append 500 times each, a tenth of the answers is lost, and every
 // item is there once.
 func TestBB4FourThousandAppendsWithLostAnswersAreFourThousandItems(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -297,6 +300,7 @@ func TestBB4FourThousandAppendsWithLostAnswersAreFourThousandItems(t *testing.T)
 // SPEC 5.2 test 1: in each of 1,000 rounds 8 agents write what they read the same version of.
 // One is told its new version, seven that it is taken; nothing is overwritten.
 func TestBB3OfEightWritersOfOneVersionOneWrites(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -26,6 +26,7 @@ func saying(text string, to uint64) *boardpb.Post {
 // SPEC TR-1, TR-7: numbers go on where they were when the leader went, and every node shows one
 // conversation.
 func TestAConversationGoesOnUnderANewLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -59,6 +60,7 @@ func TestAConversationGoesOnUnderANewLeader(t *testing.T) {
 // SPEC 4.10-1: what a client reads of a desk as it is tells it what stands in the channel and in each
 // thread.
 func TestTheRuleOfAChannelCanBeMadeAgainFromRawRows(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		b := dial(t, cluster, "scout", cluster.Addrs()...).Board("default")
@@ -144,6 +146,7 @@ func TestWatermarksAreReadInTheirTwoFormsOnly(t *testing.T) {
 
 // SPEC 4.10-10, T-87: looking moves nothing, accepting does, for one of two hosts, on any node.
 func TestADeltaIsTheSameUntilOneOfTwoHostsAcceptsIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

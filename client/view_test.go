@@ -12,6 +12,7 @@ import (
 )
 
 func TestAViewIsTheSameOnEveryNodeAndAfterTheLeaderWent(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -38,6 +38,7 @@ func keyed(l *client.Loop, key string) func(context.Context, client.ClaimOptions
 // SPEC 2.9-34 and T-11: who waits longest is granted the key by the release, whichever node leads
 // and whichever node each of them asked.
 func TestLS16ClaimsWaitInOrderAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -79,6 +80,7 @@ func TestLS16ClaimsWaitInOrderAcrossALeaderChange(t *testing.T) {
 // SPEC 2.9-33 and 36: a worker that waits gets what is posted, or what was delayed, and hears in
 // time that there was nothing.
 func TestLS16AWorkerWaitsForTheNextItem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -111,6 +113,7 @@ func TestLS16AWorkerWaitsForTheNextItem(t *testing.T) {
 
 // Who leaves does not wait on: the key goes to the next one, and never to nobody.
 func TestLS16WhoLeavesWaitsNoMore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -138,6 +141,7 @@ func TestLS16WhoLeavesWaitsNoMore(t *testing.T) {
 // SPEC 6.12-12 and SM-43: a loop that waits for news hears of a change within a moment, whichever
 // node leads by then, and its own writes do not wake it.
 func TestSM40NewsReachesWhoWaitsAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
@@ -179,6 +183,7 @@ func TestSM40NewsReachesWhoWaitsAcrossALeaderChange(t *testing.T) {
 // SPEC X-5: who waits for keys, phases and desks misses nothing between reading and waiting, and hears
 // of the next change whichever node leads by then.
 func TestX5ChangesOfKeysPhasesAndDesksReachWhoWaitsAcrossALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -38,6 +38,7 @@ func twoWaitsOfOneLoop(t *testing.T, level uint32) (cluster *clustertest.Cluster
 }
 
 func TestTwoWaitingClaimsOfOneLoopShareTheLease(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, first, second := twoWaitsOfOneLoop(t, 3)
 		if a, b := <-first, <-second; a.lease == nil || a.lease != b.lease || b.after > 2*time.Second {
@@ -47,6 +48,7 @@ func TestTwoWaitingClaimsOfOneLoopShareTheLease(t *testing.T) {
 }
 
 func TestAWaitThatStaysOverdueAtLevel2DoesNotFloodTheLog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster, _, second := twoWaitsOfOneLoop(t, 2)
 		time.Sleep(10 * time.Second)
@@ -60,6 +62,7 @@ func TestAWaitThatStaysOverdueAtLevel2DoesNotFloodTheLog(t *testing.T) {
 }
 
 func TestAClaimThatWaitsForAnItemIsRefusedWhenTheItemIsDeleted(t *testing.T) {
+	t.Parallel()
 	for level := uint32(2); level <= 3; level++ {
 		synctest.Test(t, func(t *testing.T) {
 			cluster, ctx := oneNodeAtLevel(t, level), background(t)

@@ -58,6 +58,7 @@ func (ts *turns) take(ctx context.Context, claim func(context.Context, client.Cl
 }
 
 func TestWaitingClaimsTakeTurnsWhileLeadersDieAndLinksAreCut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const lock, rounds = "jobs/lock", 16
 		b, random := newJobBoard(t, 3, 3, jobSettings(0, 0)), rand.New(rand.NewPCG(1, 2))

@@ -12,6 +12,7 @@ import (
 )
 
 func TestWaitsEndOnTimeDuringTheGraceOfAnElection(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{})
 		ctx := background(t)
@@ -38,6 +39,7 @@ func TestWaitsEndOnTimeDuringTheGraceOfAnElection(t *testing.T) {
 }
 
 func TestAWaitOutlastsTheGraceOfAnElection(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
 		c := dial(t, cluster, "w1", cluster.Addrs()...)

@@ -26,6 +26,7 @@ func writeAtOnce(t *testing.T, b *client.Board) {
 }
 
 func TestIdleWorkersBlockNeitherWritesNorRenewals(t *testing.T) {
+	t.Parallel()
 	for _, size := range []struct{ workers, patterns int }{{1100, 1100}, {3000, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
@@ -67,6 +68,7 @@ func TestIdleWorkersBlockNeitherWritesNorRenewals(t *testing.T) {
 }
 
 func TestReadersWaitingForAPhaseDoNotBlockWrites(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, b := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...).Board("default")
@@ -99,6 +101,7 @@ func TestReadersWaitingForAPhaseDoNotBlockWrites(t *testing.T) {
 func atLevel1(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }
 
 func TestClaimNextSearchesALongQueueAtLevel1(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
 		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
@@ -128,6 +131,7 @@ func TestClaimNextSearchesALongQueueAtLevel1(t *testing.T) {
 }
 
 func TestClaimsWaitForBlockedItemsAlsoWhenTheBoardHasNoRoomForWaits(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, c := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...)

@@ -92,6 +92,7 @@ func wantRevs(t testing.TB, got []uint64, want ...uint64) {
 }
 
 func TestT52AWatchGoesOnAtAnotherNodeBehindWhatItDeliveredAndSaysSo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1", "n2:1")
 		s.nodes["n1:1"].watches([]*wirepb.WatchResponse{opened(4), events(5, 6), bookmark(8), nil})
@@ -114,6 +115,7 @@ func TestT52AWatchGoesOnAtAnotherNodeBehindWhatItDeliveredAndSaysSo(t *testing.T
 }
 
 func TestT52SilenceOnAWatchIsDetected(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		within time.Duration
 		quiet  func(*scripted)
@@ -143,6 +145,7 @@ func TestT52SilenceOnAWatchIsDetected(t *testing.T) {
 }
 
 func TestAWatchEndsOnlyWithWhatCannotBeHealed(t *testing.T) {
+	t.Parallel()
 	for code, want := range map[boardpb.Code]error{
 		boardpb.Code_CODE_COMPACTED:   client.ErrCompacted,
 		boardpb.Code_CODE_RESET:       client.ErrReset,
@@ -176,6 +179,7 @@ func TestAWatchEndsOnlyWithWhatCannotBeHealed(t *testing.T) {
 }
 
 func TestASnapshotThatBreaksOffBeginsAnewAndSaysSo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		entry := func(key string) *wirepb.WatchResponse {
 			return &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: &boardpb.Entry{Key: key, Rev: 3}}}
@@ -208,6 +212,7 @@ func TestASnapshotThatBreaksOffBeginsAnewAndSaysSo(t *testing.T) {
 }
 
 func TestAPausedConsumerHoldsTheWatchUpWithoutLossAndWithinItsBuffer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const total = 3000
 		s := newStage(t, "n1:1")
@@ -242,6 +247,7 @@ func TestAPausedConsumerHoldsTheWatchUpWithoutLossAndWithinItsBuffer(t *testing.
 }
 
 func TestT53WatchesDieWithTheirContextAndTheirClient(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		var live, opens atomic.Int32

@@ -10,6 +10,7 @@ import (
 )
 
 func TestWatchesOfOneClientMissNothingThoughOneDoesNotReadAndItsNodeDies(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{})
 		ctx, at := background(t), cluster.Follower()

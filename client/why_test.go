@@ -14,6 +14,7 @@ import (
 // Who holds an item, and the command that takes it away, is told alike by every node, and by the
 // next leader, which gives the holder time.
 func TestWhyTellsTheHolderOnEveryNodeAndAfterTheLeaderWent(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)

@@ -35,6 +35,7 @@ func (b *jobBoard) workBatch(opts client.WorkOptions, size int, fn batchFunc, wa
 }
 
 func TestWorkBatchEndsEachItemInItsOwnWay(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
 		b.postMany(7, 8)
@@ -61,6 +62,7 @@ func TestWorkBatchEndsEachItemInItsOwnWay(t *testing.T) {
 }
 
 func TestAnItemThatBreaksEveryBatchCostsTheOthersOneAttempt(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0))
@@ -76,6 +78,7 @@ func TestAnItemThatBreaksEveryBatchCostsTheOthersOneAttempt(t *testing.T) {
 }
 
 func TestABatchThatIsCutShortEndsAllItsItems(t *testing.T) {
+	t.Parallel()
 	waits := func(cause error) batchFunc {
 		return func(ctx context.Context, l []*client.Lease) ([]client.ItemResult, error) {
 			if <-ctx.Done(); !errors.Is(context.Cause(ctx), cause) {
@@ -130,6 +133,7 @@ func TestABatchThatIsCutShortEndsAllItsItems(t *testing.T) {
 }
 
 func TestWorkBatchOnAFullBoardBlamesNoItem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 3, jobSettings(0, 64<<10))
 		b.postMany(2, 8)
@@ -141,6 +145,7 @@ func TestWorkBatchOnAFullBoardBlamesNoItem(t *testing.T) {
 }
 
 func TestARetriedItemRunsAloneInItsTurnAndNothingIsGivenBack(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{1, 2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(2, 0), jobKey(0), jobKey(1), jobKey(2), jobKey(3))
@@ -178,6 +183,7 @@ func TestARetriedItemRunsAloneInItsTurnAndNothingIsGivenBack(t *testing.T) {
 }
 
 func TestAPanicGivesBackTheRetriedItemThatWaitsForItsCall(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), jobKey(0), jobKey(1))
 		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})

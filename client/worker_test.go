@@ -14,6 +14,7 @@ import (
 )
 
 func TestT17AWorkerThatIsToldToStopFinishesTheItemAtHandAndClaimsNoMore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		var mu sync.Mutex
@@ -76,6 +77,7 @@ func join(words []string) string {
 }
 
 func TestAnItemThatFailsAgainAndAgainIsPutOffLongerEachTime(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
 		var mu sync.Mutex

@@ -14,6 +14,7 @@ import (
 
 // A reason quotes the work's output, or the hook's own words about a result.
 func TestWorkParksAnItemWhoseReasonAHookRejects(t *testing.T) {
+	t.Parallel()
 	noPasswords := func(_ context.Context, e *transport.Exchange) (string, error) {
 		for _, text := range e.Texts {
 			if strings.Contains(text.Text, "hunter2") {

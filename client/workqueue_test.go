@@ -92,6 +92,7 @@ func alwaysFails(context.Context, *client.Lease) (client.Done, error) {
 }
 
 func TestWorkFillsAllSlotsAfterAWaitAndSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 3, 2, jobSettings(0, 0))
 		const slots = 2 * state.MaxWaits
@@ -118,6 +119,7 @@ func TestWorkFillsAllSlotsAfterAWaitAndSurvivesTheLeader(t *testing.T) {
 }
 
 func TestWorkUntilEmptyWaitsForWhatOthersHold(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/last")
 		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
@@ -147,6 +149,7 @@ func TestWorkUntilEmptyWaitsForWhatOthersHold(t *testing.T) {
 }
 
 func TestWorkUntilEmptyNamesWhatCannotSucceed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
 		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
@@ -160,6 +163,7 @@ func TestWorkUntilEmptyNamesWhatCannotSucceed(t *testing.T) {
 }
 
 func TestWorkAtLevelOneParksOnlyByTheNamespace(t *testing.T) {
+	t.Parallel()
 	opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 1, jobSettings(0, 0), "jobs/a")
@@ -174,6 +178,7 @@ func TestWorkAtLevelOneParksOnlyByTheNamespace(t *testing.T) {
 }
 
 func TestWorkThatStopsEarlyUsesUpNoAttempt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(1, 0), "jobs/a")
 		abort := make(chan struct{})
@@ -192,6 +197,7 @@ func TestWorkThatStopsEarlyUsesUpNoAttempt(t *testing.T) {
 }
 
 func TestWorkOnAFullBoardBlamesNoItem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(1, 16<<10), "jobs/a")
 		large := func(context.Context, *client.Lease) (client.Done, error) {
@@ -208,6 +214,7 @@ func TestWorkOnAFullBoardBlamesNoItem(t *testing.T) {
 }
 
 func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 1, jobSettings(0, 0))
 		var writers sync.WaitGroup
@@ -235,6 +242,7 @@ func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
 }
 
 func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
@@ -257,6 +265,7 @@ func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
 
 // An item that one slot gives back races with the cancellation of another slot's wait.
 func TestWorkRefundsAnItemThatReachesItsOwnIdleSlot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
 		for range 10 {
@@ -272,6 +281,7 @@ func TestWorkRefundsAnItemThatReachesItsOwnIdleSlot(t *testing.T) {
 }
 
 func TestAWorkerThatDiedWhileItWaitedCostsNoAttempt(t *testing.T) {
+	t.Parallel()
 	for _, ttl := range []time.Duration{2 * time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, 2, jobSettings(0, 0))
@@ -289,6 +299,7 @@ func TestAWorkerThatDiedWhileItWaitedCostsNoAttempt(t *testing.T) {
 }
 
 func TestAWorkerKeepsAnItemThatItWaitedFor(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0))

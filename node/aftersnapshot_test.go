@@ -32,6 +32,7 @@ func (l losesAnAnswer) AppendEntries(id raft.ServerID, to raft.ServerAddress, re
 type repetition struct{ restarts, snapshots, monotonicLog bool }
 
 func TestAFollowerTakesTheFirstEntryAfterAnInstalledSnapshotAgain(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]repetition{
 		"its answer was lost":                  {},
 		"its answer was lost, monotonic store": {monotonicLog: true},

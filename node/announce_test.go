@@ -101,6 +101,7 @@ func lateness(t *testing.T, leader *node.Node, others ...*nodetest.Member) time.
 }
 
 func TestEveryNodeHearsAtOnceOfACommitThatNoOtherEntryFollows(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startRare(t, &announcements{})
 		c.Join(true)
@@ -117,6 +118,7 @@ func TestEveryNodeHearsAtOnceOfACommitThatNoOtherEntryFollows(t *testing.T) {
 }
 
 func TestNoCommitIsAnnouncedWhileTheNextEntryTellsOfIt(t *testing.T) {
+	t.Parallel()
 	for _, writers := range []int{1, 16} {
 		synctest.Test(t, func(t *testing.T) {
 			a := &announcements{}
@@ -147,6 +149,7 @@ func TestNoCommitIsAnnouncedWhileTheNextEntryTellsOfIt(t *testing.T) {
 }
 
 func TestAFollowerWithASlowDiskHearsOfACommitWhenItHasTheEntry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startRare(t, &announcements{})
 		leader := c.WaitLeader()
@@ -163,6 +166,7 @@ func TestAFollowerWithASlowDiskHearsOfACommitWhenItHasTheEntry(t *testing.T) {
 }
 
 func TestACommitIsAnnouncedWhenThePeerHasAnsweredTheOneBefore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &announcements{}
 		c := startRare(t, a)
@@ -178,6 +182,7 @@ func TestACommitIsAnnouncedWhenThePeerHasAnsweredTheOneBefore(t *testing.T) {
 }
 
 func TestAPeerThatHangsDelaysNoAnnouncementToTheOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &announcements{}
 		c := startRare(t, a)
@@ -207,6 +212,7 @@ func TestAPeerThatHangsDelaysNoAnnouncementToTheOthers(t *testing.T) {
 }
 
 func TestAnAnnouncementIsOfItsLeadersTermWhateverBecomesOfTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := &announcements{}
 		c := startRare(t, a)

@@ -37,6 +37,7 @@ func mustPropose(t *testing.T, n *node.Node, c *boardpb.Command) *boardpb.Result
 }
 
 func TestAClusterElectsWritesAndReadsOnEveryNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()

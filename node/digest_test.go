@@ -86,6 +86,7 @@ func diverge(t *testing.T, instead map[int]string) (c *nodetest.Cluster, leader 
 }
 
 func TestC9AFollowerThatDiffersStopsItself(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, leader := diverge(t, map[int]string{1: "wrong"})
 		victim := c.Members[(leader.Index+1)%3]
@@ -103,6 +104,7 @@ func TestC9AFollowerThatDiffersStopsItself(t *testing.T) {
 }
 
 func TestC9ALeaderThatDiffersStopsItself(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, leader := diverge(t, map[int]string{1: "agreed", 2: "agreed"})
 		c.Eventually("the leader that differs stops", func() bool { return leader.Died() != nil })
@@ -117,6 +119,7 @@ func TestC9ALeaderThatDiffersStopsItself(t *testing.T) {
 }
 
 func TestC9WithoutAMajorityValueAllRefuseWrites(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, leader := diverge(t, map[int]string{1: "one", 2: "two"})
 		c.Eventually("writes are refused", func() bool {
@@ -148,6 +151,7 @@ func (p mutePeers) Digest(ctx context.Context, nodeID string, index uint64) (sum
 }
 
 func TestC9ANodeInDoubtAboutAnEntryThatOthersForgotComparesANewerOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var mute atomic.Bool
 		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) {
@@ -173,6 +177,7 @@ func TestC9ANodeInDoubtAboutAnEntryThatOthersForgotComparesANewerOne(t *testing.
 }
 
 func TestNodesThatAgreeAreNeverSuspected(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		c.WaitLeader()

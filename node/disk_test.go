@@ -52,6 +52,7 @@ func (d *onDisk) stores(i int) node.Stores {
 }
 
 func TestAClusterOnDiskKeepsWhatItAcknowledgedWhenAllNodesDie(t *testing.T) {
+	t.Parallel()
 	disks := openDirs(t, 3)
 	synctest.Test(t, func(t *testing.T) {
 		disks.t = t
@@ -81,6 +82,7 @@ func TestAClusterOnDiskKeepsWhatItAcknowledgedWhenAllNodesDie(t *testing.T) {
 }
 
 func TestP21ACorruptNewestSnapshotIsReplacedByAnOlderOneAndTheLog(t *testing.T) {
+	t.Parallel()
 	disks := openDirs(t, 1)
 	snaps := filepath.Join(disks.dirs[0].Path(), "raft", "snapshots")
 	synctest.Test(t, func(t *testing.T) {
@@ -137,6 +139,7 @@ func (f *forgetful) List() ([]*raft.SnapshotMeta, error) {
 }
 
 func TestP21RaftStartsFromTheSnapshotThatWasRestoredOrNotAtAll(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		disk, forgets := nodetest.NewDisk(), false
 		c := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: func(int) node.Stores {
@@ -206,6 +209,7 @@ func spoilNewest(t *testing.T, path string) {
 }
 
 func TestP17AFullDiskEndsTheNodeAndTheOthersGoOn(t *testing.T) {
+	t.Parallel()
 	for _, who := range []string{"leader", "follower"} {
 		t.Run(who, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -245,6 +249,7 @@ func TestP17AFullDiskEndsTheNodeAndTheOthersGoOn(t *testing.T) {
 }
 
 func TestP3P17AFailedVoteEndsTheNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()

@@ -25,6 +25,7 @@ func (a *asked) Answer(r *boardpb.Result, err error) { a.result, a.err, a.times 
 func (a *asked) Wake()                               { a.woken <- struct{}{} }
 
 func TestCommandsThatAreEnqueuedTogetherShareAnEntryAndEachAskerIsToldOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		n := c.WaitLeader().Node
@@ -54,6 +55,7 @@ func TestCommandsThatAreEnqueuedTogetherShareAnEntryAndEachAskerIsToldOnce(t *te
 }
 
 func TestACommandThatIsGivenUpBeforeItIsProposedNeverRunsAndLaterItsOutcomeIsUnknown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()

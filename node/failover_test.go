@@ -56,6 +56,7 @@ func (o *outcomes) check(t *testing.T, has func(string) bool) {
 }
 
 func TestT22P9AFailoverLosesNoAcknowledgedWriteAndNotDoneMeansNotDone(t *testing.T) {
+	t.Parallel()
 	faults := map[string]func(c *nodetest.Cluster, leader int){
 		"isolated":      func(c *nodetest.Cluster, i int) { c.Isolate(i) },
 		"killed":        func(c *nodetest.Cluster, i int) { c.Crash(i) },
@@ -97,6 +98,7 @@ func TestT22P9AFailoverLosesNoAcknowledgedWriteAndNotDoneMeansNotDone(t *testing
 }
 
 func TestAnUnknownWriteThatIsRepeatedUnderItsKeyTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		for try := range 10 {
@@ -128,6 +130,7 @@ func TestAnUnknownWriteThatIsRepeatedUnderItsKeyTakesEffectOnce(t *testing.T) {
 }
 
 func TestAGivenUpCommandInTheQueueIsNotDone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -150,6 +153,7 @@ func TestAGivenUpCommandInTheQueueIsNotDone(t *testing.T) {
 }
 
 func TestGroupCommitPutsWaitingCommandsIntoOneEntry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader().Node
@@ -167,6 +171,7 @@ func TestGroupCommitPutsWaitingCommandsIntoOneEntry(t *testing.T) {
 }
 
 func TestF9WithoutAMajorityWritesAndReadsEndAsUnavailableWithinABound(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -197,6 +202,7 @@ func TestF9WithoutAMajorityWritesAndReadsEndAsUnavailableWithinABound(t *testing
 }
 
 func TestP7P8ALeaderIsReadyOnlyInATermWhoseLeadItApplied(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		c.WaitLeader()
@@ -218,6 +224,7 @@ func TestP7P8ALeaderIsReadyOnlyInATermWhoseLeadItApplied(t *testing.T) {
 }
 
 func TestP7ARestartedExLeaderThatReplaysItsLeadDoesNotLead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Nodes: 3})
 		old := c.WaitLeader()
@@ -234,6 +241,7 @@ func TestP7ARestartedExLeaderThatReplaysItsLeadDoesNotLead(t *testing.T) {
 }
 
 func TestP30ARestartedNodeSaysSoUntilItHeardFromTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -265,6 +273,7 @@ func TestP30ARestartedNodeSaysSoUntilItHeardFromTheLeader(t *testing.T) {
 }
 
 func TestP33AFollowersRefusalNamesTheLeaderAndTheTerm(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		first := c.WaitLeader()
@@ -287,6 +296,7 @@ func TestP33AFollowersRefusalNamesTheLeaderAndTheTerm(t *testing.T) {
 }
 
 func TestC2AReadOnAnyNodeSeesEveryWriteAcknowledgedBeforeIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		for round := range 6 {
@@ -318,6 +328,7 @@ func TestC2AReadOnAnyNodeSeesEveryWriteAcknowledgedBeforeIt(t *testing.T) {
 }
 
 func TestABadCommandIsRefusedBeforeTheLog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		n := c.WaitLeader().Node
@@ -337,6 +348,7 @@ func TestABadCommandIsRefusedBeforeTheLog(t *testing.T) {
 // What is written while the library backs off from a peer is no part of the append that it tries next,
 // and its pipeline sends eight entries for each that comes, or for each CommitTimeout.
 func TestANodeThatMissedManyEntriesGetsThemAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -360,6 +372,7 @@ func TestANodeThatMissedManyEntriesGetsThemAtOnce(t *testing.T) {
 // The library backs off from a peer that is away, up to 10 s between appends, and does not
 // look whether it is back.
 func TestANodeThatWasAwayForMinutesCatchesUpAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()

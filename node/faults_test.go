@@ -123,12 +123,14 @@ func diverges(t *testing.T, wrap func(node.Transport) node.Transport) (diverged 
 const verifyRuns = 30
 
 func TestP2VerifyLeaderAgreesAfterANewerLeaderWrote(t *testing.T) {
+	t.Parallel()
 	if n := countStale(t, verifies); n < 1 {
 		t.Errorf("stale in %d of %d runs, expected some", n, verifyRuns)
 	}
 }
 
 func TestP2TheFenceRefusesOnADeposedLeader(t *testing.T) {
+	t.Parallel()
 	if n := countStale(t, passes); n != 0 {
 		t.Errorf("stale in %d of %d runs", n, verifyRuns)
 	}

@@ -73,12 +73,14 @@ func countStaleOverPipeline(t *testing.T, ask func(*node.Node) bool) (stale int)
 }
 
 func TestP2VerifyLeaderIsSatisfiedByLateAnswersOfAPipeline(t *testing.T) {
+	t.Parallel()
 	if n := countStaleOverPipeline(t, verifies); n < verifyRuns/3 {
 		t.Errorf("stale in %d of %d runs, expected many", n, verifyRuns)
 	}
 }
 
 func TestP2LateAnswersOfAPipelineDoNotPassTheFence(t *testing.T) {
+	t.Parallel()
 	if n := countStaleOverPipeline(t, passes); n != 0 {
 		t.Errorf("stale in %d of %d runs", n, verifyRuns)
 	}
@@ -98,6 +100,7 @@ func readAll(t *testing.T, c *nodetest.Cluster) (took []time.Duration) {
 }
 
 func TestReadsWriteNothingAndDoNotWaitForAnythingWhereNothingIsWritten(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Hop: time.Millisecond})
 		leader := c.WaitLeader()
@@ -118,6 +121,7 @@ func TestReadsWriteNothingAndDoNotWaitForAnythingWhereNothingIsWritten(t *testin
 }
 
 func TestWhileTheVotersChangeAReadWritesAnEmptyEntry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -140,6 +144,7 @@ func TestWhileTheVotersChangeAReadWritesAnEmptyEntry(t *testing.T) {
 }
 
 func TestReadsPassWhileNodesJoinAndLeave(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -172,6 +177,7 @@ func TestReadsPassWhileNodesJoinAndLeave(t *testing.T) {
 }
 
 func TestReadsThatArriveTogetherShareARound(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -193,6 +199,7 @@ func TestReadsThatArriveTogetherShareARound(t *testing.T) {
 }
 
 func TestANodeAloneReadsAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Nodes: 1})
 		c.WaitLeader()
@@ -203,6 +210,7 @@ func TestANodeAloneReadsAtOnce(t *testing.T) {
 }
 
 func TestWithoutAMajorityAReadEndsWithinItsBound(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()

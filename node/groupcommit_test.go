@@ -12,6 +12,7 @@ import (
 
 // Each caller has one command on its way and takes a moment of its own until the next.
 func TestCommandsOfManyCallersShareEntriesAndOneAloneDoesNotWait(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const callers, each = 32, 50
 		c := nodetest.Start(t, nodetest.Options{})

@@ -26,6 +26,7 @@ func (b beforeOffer) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *ra
 }
 
 func TestTheNextVoterIsAskedWhenTheSuccessorHangsDuringTheOffer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var c *nodetest.Cluster
 		var offers atomic.Int32
@@ -50,6 +51,7 @@ func TestTheNextVoterIsAskedWhenTheSuccessorHangsDuringTheOffer(t *testing.T) {
 }
 
 func TestWritesGoOnWhileAStepDownWaitsForAHungNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := withRecords(c)
@@ -66,6 +68,7 @@ func TestWritesGoOnWhileAStepDownWaitsForAHungNode(t *testing.T) {
 }
 
 func TestALeaderShortOfSpaceHandsOverWheneverAVoterWithSpaceIsUp(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var free [3]atomic.Uint64
 		c := nodetest.Start(t, roomy(&free))
@@ -90,6 +93,7 @@ func TestALeaderShortOfSpaceHandsOverWheneverAVoterWithSpaceIsUp(t *testing.T) {
 }
 
 func TestAVoterThatHasJustDiedDoesNotCountTowardsTheRemainingMajority(t *testing.T) {
+	t.Parallel()
 	for _, change := range []func(*node.Node, context.Context, string) error{(*node.Node).Remove, (*node.Node).Demote} {
 		synctest.Test(t, func(t *testing.T) {
 			c := nodetest.Start(t, nodetest.Options{})

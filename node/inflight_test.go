@@ -13,6 +13,7 @@ import (
 )
 
 func TestP9TheWaitForAnEntryEndsWhenRaftHasStopped(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()

@@ -115,6 +115,7 @@ func (r rollback) wantKept(evidence string) {
 }
 
 func TestANodeStopsRatherThanGiveUpCommittedEntries(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		absentLed     bool
 		lost, written int
@@ -152,6 +153,7 @@ func TestANodeStopsRatherThanGiveUpCommittedEntries(t *testing.T) {
 }
 
 func TestAKeeperThatWinsTheElectionStopsTheOthersAndSaysWhy(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := rollBack(t, false, 0)
 		old, err := r.Members[r.copied].Disk.Copy()
@@ -181,6 +183,7 @@ func TestAKeeperThatWinsTheElectionStopsTheOthersAndSaysWhy(t *testing.T) {
 }
 
 func TestTheCommitMarkOutlivesAPowerLoss(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := rollBackAfter(t, false, 0, func(r rollback) {
 			time.Sleep(2 * time.Second)
@@ -194,6 +197,7 @@ func TestTheCommitMarkOutlivesAPowerLoss(t *testing.T) {
 }
 
 func TestAnOldCopyCatchesUpBesideANodeThatHasEverything(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := rollBack(t, false, 3)
 		r.Restart(r.keeper)
@@ -212,6 +216,7 @@ func TestAnOldCopyCatchesUpBesideANodeThatHasEverything(t *testing.T) {
 }
 
 func TestALoneNodeWhoseLogLostCommittedEntriesSaysSo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Nodes: 1})
 		m := c.WaitLeader()

@@ -46,6 +46,7 @@ func wantRefusal(t *testing.T, err error, says, hint string) {
 }
 
 func TestAJoiningNodeIsANonVoterFirstAndAVoterWhenItHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		mustPropose(t, c.WaitLeader().Node, create("a"))
@@ -61,6 +62,7 @@ func TestAJoiningNodeIsANonVoterFirstAndAVoterWhenItHasCaughtUp(t *testing.T) {
 }
 
 func TestANodeThatJoinsAsANonVoterStaysOneUntilItIsPromoted(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		m := c.Join(true)
@@ -94,6 +96,7 @@ func TestANodeThatJoinsAsANonVoterStaysOneUntilItIsPromoted(t *testing.T) {
 }
 
 func TestP23ARemovedNodeStopsItselfAndDisturbsNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := withRecords(c)
@@ -124,6 +127,7 @@ func TestP23ARemovedNodeStopsItselfAndDisturbsNobody(t *testing.T) {
 }
 
 func TestP23APartitionedNodeDoesNotDisturbWhenItReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := c.WaitLeader()
@@ -140,6 +144,7 @@ func TestP23APartitionedNodeDoesNotDisturbWhenItReturns(t *testing.T) {
 }
 
 func TestP25ALeaderHandsOverBeforeItIsRemoved(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		old := withRecords(c)
@@ -167,6 +172,7 @@ func TestP25ALeaderHandsOverBeforeItIsRemoved(t *testing.T) {
 }
 
 func TestWhatWouldLeaveNoLiveMajorityIsRefused(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := withRecords(c)
@@ -186,6 +192,7 @@ func TestWhatWouldLeaveNoLiveMajorityIsRefused(t *testing.T) {
 }
 
 func TestTheOnlyVoterIsNotRemoved(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Nodes: 1})
 		ctx, cancel := brief()
@@ -195,6 +202,7 @@ func TestTheOnlyVoterIsNotRemoved(t *testing.T) {
 }
 
 func TestP27T78NamesAndIdsThatAreTakenOrRemovedAreRefused(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := withRecords(c)
@@ -220,6 +228,7 @@ func TestP27T78NamesAndIdsThatAreTakenOrRemovedAreRefused(t *testing.T) {
 }
 
 func TestP5AStepDownAnswersWhatHappened(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		leader := withRecords(c)
@@ -247,6 +256,7 @@ func TestP5AStepDownAnswersWhatHappened(t *testing.T) {
 }
 
 func TestARecordFollowsTheAddressesOfItsNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		moved := false
 		c := nodetest.Start(t, nodetest.Options{Configure: func(i int, cfg *node.Config) {

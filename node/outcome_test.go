@@ -62,6 +62,7 @@ func TestABatchTakesUpToItsSizeInOrderAndALargeCommandAlone(t *testing.T) {
 }
 
 func TestACommandThatWasGivenUpOrIsLateIsNeverProposed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -15,6 +15,7 @@ import (
 // What the holder of a node's certificate sends reaches raft's main goroutine, and a panic there
 // ends the process.
 func TestAMalformedRequestOfAPeerTakesNoNodeDown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		wires := map[int]node.Transport{}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestEveryLeadershipIsToldWithItsTerm(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		told := make([][]node.RoleChange, 3)
@@ -63,6 +64,7 @@ func TestEveryLeadershipIsToldWithItsTerm(t *testing.T) {
 // Raft never waits for whoever is told: a listener that hangs costs changes, and their number
 // is told with the next one.
 func TestAListenerThatHangsHoldsNothingUp(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		missed, changes := 0, 0

@@ -11,6 +11,7 @@ import (
 )
 
 func TestSnapshotsComeByThemselvesAndAFollowerFarBehindInstallsOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) {
 			cfg.SnapshotThreshold, cfg.SnapshotInterval, cfg.TrailingLogs = 20, 5*time.Second, 5

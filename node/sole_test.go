@@ -11,6 +11,7 @@ import (
 )
 
 func TestTheOnlyVoterOfANewClusterLeadsWithoutATimeout(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		c := nodetest.Start(t, nodetest.Options{Nodes: 1})
@@ -22,6 +23,7 @@ func TestTheOnlyVoterOfANewClusterLeadsWithoutATimeout(t *testing.T) {
 }
 
 func TestAFounderOnACopyFromWhenItWasAloneFollowsTheLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Nodes: 1})
 		founder := c.WaitLeader()

@@ -12,6 +12,7 @@ import (
 )
 
 func TestALeaderNeverSendsTheEntriesThatAnInstalledSnapshotReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Configure: func(i int, cfg *node.Config) {
 			if i > 0 {
@@ -53,6 +54,7 @@ func TestALeaderNeverSendsTheEntriesThatAnInstalledSnapshotReplaced(t *testing.T
 
 // After a power loss the commit mark is old, so the leader goes back and sends entries that the node has already.
 func TestP39AFollowerCommitsOnlyWhatItsLeaderHasShownIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		old := c.WaitLeader()

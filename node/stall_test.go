@@ -10,6 +10,7 @@ import (
 // While a process is stopped the disk has no chance, so what passes meanwhile is no stall; the
 // call then has what is left of its time.
 func TestP16TheTimeInWhichTheProcessDidNotRunIsNoStall(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var stopped, said atomic.Int64
 		began := time.Now()
@@ -31,6 +32,7 @@ func TestP16TheTimeInWhichTheProcessDidNotRunIsNoStall(t *testing.T) {
 }
 
 func TestP16ACallThatEndsIsNotSaidToHang(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		w := &stallWatch{bound: 20 * time.Second, mono: func() time.Duration { return time.Since(began) },

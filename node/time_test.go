@@ -81,6 +81,7 @@ func (w *worker) held() bool {
 }
 
 func TestT23AnElectionCostsNoLiveHolderItsLease(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		c.WaitLeader()
@@ -101,6 +102,7 @@ func TestT23AnElectionCostsNoLiveHolderItsLease(t *testing.T) {
 }
 
 func TestT23AnAbandonedLeaseExpiresByTicksAlone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		c.WaitLeader()
@@ -119,6 +121,7 @@ func TestT23AnAbandonedLeaseExpiresByTicksAlone(t *testing.T) {
 }
 
 func TestT22AStallOfTheLeadersDiskCostsNoLiveHolderItsLease(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		c.WaitLeader()
@@ -163,6 +166,7 @@ func (s *skewed) clock() node.Clock {
 }
 
 func TestAPausedMachineReopensItsLeadershipBeforeAnythingIsStamped(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		clocks := make([]*skewed, 3)
 		c := nodetest.Start(t, nodetest.Options{Configure: func(i int, cfg *node.Config) {
@@ -188,6 +192,7 @@ func TestAPausedMachineReopensItsLeadershipBeforeAnythingIsStamped(t *testing.T)
 
 // A Lead can finish between the moment when the lead loop misses it and the loop's request for one.
 func TestALateRequestDoesNotOpenALeadershipTwice(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		leader := nodetest.Start(t, nodetest.Options{}).WaitLeader().Node
 		time.Sleep(time.Second)
@@ -203,6 +208,7 @@ func TestALateRequestDoesNotOpenALeadershipTwice(t *testing.T) {
 }
 
 func TestT27N12WallClocksThatDifferAndJumpDecideNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		clocks := make([]*skewed, 3)
 		c := nodetest.Start(t, nodetest.Options{Configure: func(i int, cfg *node.Config) {
@@ -236,6 +242,7 @@ func TestT27N12WallClocksThatDifferAndJumpDecideNothing(t *testing.T) {
 }
 
 func TestP35BoardTimeNeverRunsBackwardsAndStandsStillWithoutALeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var last atomic.Int64
 		c := nodetest.Start(t, nodetest.Options{Configure: func(i int, cfg *node.Config) {
@@ -273,6 +280,7 @@ func TestP35BoardTimeNeverRunsBackwardsAndStandsStillWithoutALeader(t *testing.T
 }
 
 func TestHoursPassWithLeadersThatComeAndGo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) { cfg.Timing.Commit = 200 * time.Millisecond }})
 		c.WaitLeader()

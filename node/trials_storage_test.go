@@ -174,6 +174,7 @@ func (p *pictures) some(n int) (dirs []string) {
 
 // T-82, the first half of its twenty points: the kill comes while a snapshot is written.
 func TestT82ANodeKilledAtTenPointsOfASnapshotStartsFromThePreviousOne(t *testing.T) {
+	t.Parallel()
 	where := paths(t, 1)
 	home := where[0]
 	synctest.Test(t, func(t *testing.T) {
@@ -209,6 +210,7 @@ func TestT82ANodeKilledAtTenPointsOfASnapshotStartsFromThePreviousOne(t *testing
 
 // T-82, the second half: the kill comes while a follower installs a snapshot.
 func TestT82AFollowerKilledAtTenPointsOfARestoreCatchesUp(t *testing.T) {
+	t.Parallel()
 	where := paths(t, 3)
 	synctest.Test(t, func(t *testing.T) {
 		var late int
@@ -348,6 +350,7 @@ func damages(t *testing.T) map[string]func(path string) {
 // T-82: the newest snapshot is damaged on one of three nodes, which then starts from the one
 // before and its log, or says how to join anew; never does it show another state.
 func TestT82ANodeWithABrokenSnapshotStartsFromThePreviousOneAndSaysWhich(t *testing.T) {
+	t.Parallel()
 	for name, damage := range damages(t) {
 		t.Run(name, func(t *testing.T) {
 			where := paths(t, 3)
@@ -407,6 +410,7 @@ func (h *heard) text() string {
 }
 
 func TestT82ALogThatLacksWhatItsSnapshotWasOfIsRefusedAndNoPanic(t *testing.T) {
+	t.Parallel()
 	where := paths(t, 1)
 	synctest.Test(t, func(t *testing.T) {
 		c := onPaths(t, where, nil, nil)

@@ -20,6 +20,7 @@ import (
 // ---- P16: the disk hangs ------------------------------------------------------
 
 func TestP16ALeaderWhoseDiskHangsStaysLeaderUnlessItIsWatched(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		timeout, stops time.Duration // stops: at the latest; 0: never
 	}{{-1, 0}, {0, 22 * time.Second}, {6 * time.Second, 8 * time.Second}} {
@@ -66,6 +67,7 @@ func hang(t *testing.T, timeout, stops time.Duration) {
 
 // A disk that is very slow but answers ends no process, however much waits for it.
 func TestP16ASlowDiskEndsNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		c.WaitLeader()
@@ -109,6 +111,7 @@ func roomy(free *[3]atomic.Uint64) nodetest.Options {
 }
 
 func TestP16ALeaderWithLittleSpaceTakesNoWritesAndHandsOver(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var free [3]atomic.Uint64
 		c := nodetest.Start(t, roomy(&free))
@@ -135,6 +138,7 @@ func TestP16ALeaderWithLittleSpaceTakesNoWritesAndHandsOver(t *testing.T) {
 }
 
 func TestP16WhereEveryNodeIsShortOfSpaceWritesAreRefusedAndTheLeadershipDoesNotGoRound(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var free [3]atomic.Uint64
 		c := nodetest.Start(t, roomy(&free))
@@ -210,6 +214,7 @@ func (b *brokenReader) Read(p []byte) (int, error) {
 }
 
 func TestP22ALeaderThatCannotSendItsSnapshotHandsOverAndStops(t *testing.T) {
+	t.Parallel()
 	for kind, how := range map[int32]string{1: "open snapshot", 2: "unreadable sector", 3: "list the snapshots"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { sendNothing(t, kind, how) })
@@ -264,6 +269,7 @@ func sendNothing(t *testing.T, kind int32, how string) {
 // The way back after P22: the node starts from an older snapshot and its log, and when it
 // leads again it sends that one, not the damaged one that is still the newest.
 func TestP22AfterARestartALeaderSendsASnapshotThatCanBeRead(t *testing.T) {
+	t.Parallel()
 	disks := openDirs(t, 3)
 	synctest.Test(t, func(t *testing.T) {
 		disks.t = t
@@ -303,6 +309,7 @@ func TestP22AfterARestartALeaderSendsASnapshotThatCanBeRead(t *testing.T) {
 // ---- P15 ----------------------------------------------------------------------
 
 func TestP15TheAgeOfTheOldestEntryIsShown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) {
 			cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.Timing.Commit = 1, 1<<30, 200*time.Millisecond

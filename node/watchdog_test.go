@@ -37,6 +37,7 @@ func (monotonic) IsMonotonic() bool { return true }
 // N14b: an ex-leader holds entries that never committed, and its successor has compacted past
 // them.
 func TestP4AnInstallThatRepeatsItselfEndsTheProcessAndARestartHeals(t *testing.T) {
+	t.Parallel()
 	disks := openDirs(t, 3)
 	inMemory := func() func(int) node.Stores {
 		d := []*nodetest.Disk{nodetest.NewDisk(), nodetest.NewDisk(), nodetest.NewDisk()}
@@ -116,6 +117,7 @@ func installAgain(t *testing.T, stores func(int) node.Stores) {
 
 // A leader whose answer to an install is lost sends it again, and that is no loop.
 func TestP4AnInstallThatIsRepeatedForLackOfAnAnswerEndsNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var installs atomic.Int32
 		c := nodetest.Start(t, nodetest.Options{Configure: func(i int, cfg *node.Config) {
@@ -195,6 +197,7 @@ func TestP5StockATransferThatHangsRefusesEveryWriteAlsoInALaterTerm(t *testing.T
 // A client that is refused for the transfer hears that its write was not done, and the end
 // comes in time.
 func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var hold atomic.Bool
 		c := nodetest.Start(t, nodetest.Options{Wrap: func(_ int, tr node.Transport) node.Transport { return hungTransfers{tr, &hold, "id-1"} }})
@@ -239,6 +242,7 @@ func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
 }
 
 func TestP5TransfersThatEndDoNotEndTheProcess(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		var o outcomes

@@ -36,6 +36,7 @@ func TestAnAddressThatOtherNodesCannotDialIsRefused(t *testing.T) {
 }
 
 func TestAResumedFoundingChecksWhoAnswersAndUsesTodaysAddresses(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Later: true})
 		// The founder wrote down that everybody is at its own address.

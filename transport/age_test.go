@@ -15,6 +15,7 @@ import (
 )
 
 func TestOldStreamsAreAskedToOpenAnewBeforeTheirConnectionIsCut(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)
@@ -38,6 +39,7 @@ func TestOldStreamsAreAskedToOpenAnewBeforeTheirConnectionIsCut(t *testing.T) {
 }
 
 func TestAnHourOfForwardingLoseNoCommandToTheAgeOfAConnection(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
 			cfg.Timing.Commit = time.Second // an hour of a quiet cluster is cheaper so
@@ -54,6 +56,7 @@ func TestAnHourOfForwardingLoseNoCommandToTheAgeOfAConnection(t *testing.T) {
 }
 
 func TestAWatchNeverSplitsARev(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)
@@ -92,6 +95,7 @@ func TestAWatchNeverSplitsARev(t *testing.T) {
 }
 
 func TestCallsAboveTheLimitOfANodeAreTurnedAwayAndCounted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: limitInFlight(3)})
 		w := as(t, c, "w1", 0)

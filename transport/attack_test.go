@@ -50,6 +50,7 @@ func appendingOne(key string) *boardpb.Command {
 // A follower sends on what it is asked, and the leader must believe it for every name that the
 // follower can resolve.
 func TestEveryNodeServesTheOperatorWithANodesCertificate(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		for i := range g.Members {
@@ -82,6 +83,7 @@ func refusedAs(err error) *boardpb.Result {
 
 // What a stream sends may take minutes, and the credential may end meanwhile.
 func TestWhatIsUnderWayEndsWithItsCredential(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		value := func() []byte { return []byte(`"` + strings.Repeat(rand.Text(), 300) + `"`) }
@@ -143,6 +145,7 @@ func TestWhatIsUnderWayEndsWithItsCredential(t *testing.T) {
 
 // Keys that a credential does not reach are not named to it in answers about something else.
 func TestACredentialForSomeKeysIsNotToldOfOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		narrow := workerNamed("w1")
@@ -188,6 +191,7 @@ func TestACredentialForSomeKeysIsNotToldOfOthers(t *testing.T) {
 // What a record rests on, and what somebody left behind for a claim, is told with them: names of keys
 // beyond a credential's own can be seen, and nothing of what is stored there.
 func TestACredentialForSomeKeysSeesNamesOfOthersAndNothingThatTheyHold(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		var last *boardpb.Result
@@ -253,6 +257,7 @@ func TestACredentialForSomeKeysSeesNamesOfOthersAndNothingThatTheyHold(t *testin
 
 // TRIALS T-73: a header that is no token is not passed over as if there were none.
 func TestOddHeadersAreRefusedWithWhatToSend(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		_, token := g.token(workerNamed("w1"), 0)
@@ -281,6 +286,7 @@ func TestOddHeadersAreRefusedWithWhatToSend(t *testing.T) {
 
 // A call's message is read before its credential can be asked for, so those of strangers are counted.
 func TestStrangersTakeNoRoomFromThoseWhoAreKnown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		_, token := g.token(workerNamed("w1"), 0)

@@ -104,6 +104,7 @@ func watching(t *testing.T, c *client.Client, o client.WatchOptions) *client.Wat
 }
 
 func TestT03TheAuthorIsWhoseCredentialItIsWhateverTheCallerSays(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		_, token := g.token(workerNamed("w1"), 0)
@@ -136,6 +137,7 @@ func TestT03TheAuthorIsWhoseCredentialItIsWhateverTheCallerSays(t *testing.T) {
 }
 
 func TestAnOperatorActsAsAnotherAndBothAreRecorded(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		_, token := g.token(&boardpb.Credential{Principal: "alice", Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}, 0)
@@ -150,6 +152,7 @@ func TestAnOperatorActsAsAnotherAndBothAreRecorded(t *testing.T) {
 }
 
 func TestACredentialThatIsRevokedEndsWatchesAndSessionsEverywhereAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		id, token := g.token(workerNamed("w1"), 0)
@@ -196,6 +199,7 @@ func TestACredentialThatIsRevokedEndsWatchesAndSessionsEverywhereAtOnce(t *testi
 }
 
 func TestT76ATokenIsReplacedUnderAWatchAndLeasesAndNothingLapses(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		file := filepath.Join(t.TempDir(), "token")
@@ -254,6 +258,7 @@ func TestT76ATokenIsReplacedUnderAWatchAndLeasesAndNothingLapses(t *testing.T) {
 
 // "raftboard token create > FILE" empties the file first, and a session may have to open just then.
 func TestAnEmptyTokenFileIsBeingWrittenAndCostsNoLease(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		file := filepath.Join(t.TempDir(), "token")
@@ -287,6 +292,7 @@ func TestAnEmptyTokenFileIsBeingWrittenAndCostsNoLease(t *testing.T) {
 }
 
 func TestACredentialReachesItsBoardsAndKeysAndNothingElse(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		if _, err := g.operator.CreateBoard(ctx, "other", nil); err != nil {
@@ -326,6 +332,7 @@ func TestACredentialReachesItsBoardsAndKeysAndNothingElse(t *testing.T) {
 }
 
 func TestASecretIsInNoLogErrorMetricExportOrSnapshot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var said journal
 		g, ctx := guardedCluster(t, hclog.New(&hclog.LoggerOptions{Output: &said, Level: hclog.Trace})), t.Context()
@@ -361,6 +368,7 @@ func TestASecretIsInNoLogErrorMetricExportOrSnapshot(t *testing.T) {
 func second[A, B any](_ A, _ B, err error) error { return err }
 
 func TestT32LeasesOfARevokedPrincipalExpireOnTimeAndTheOthersGoOn(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		id, token := g.token(workerNamed("w1"), 0)
@@ -398,6 +406,7 @@ func TestT32LeasesOfARevokedPrincipalExpireOnTimeAndTheOthersGoOn(t *testing.T) 
 
 // The lease itself runs on until its time is up, and the work under it can be stored no more.
 func TestWhoseCredentialEndsHearsOfItAtTheNextKeepaliveAndNotWhenTheLeaseRunsOut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		id, token := g.token(workerNamed("w1"), 0)
@@ -424,6 +433,7 @@ func TestWhoseCredentialEndsHearsOfItAtTheNextKeepaliveAndNotWhenTheLeaseRunsOut
 }
 
 func TestT73WhyNobodyComesInIsSaidForEachCauseAndNamesTheNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		p := g.passports

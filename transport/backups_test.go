@@ -49,6 +49,7 @@ func warnsOfBackups(status *wirepb.StatusResponse) bool {
 }
 
 func TestAScheduledBackupHoldsEveryAcknowledgedWriteOrFails(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		const every = 30 * time.Second
 		shared := t.TempDir()
@@ -96,6 +97,7 @@ func TestAScheduledBackupHoldsEveryAcknowledgedWriteOrFails(t *testing.T) {
 }
 
 func TestAFreshNodeAcceptsAFolderOfBackupsAndLeavesThemAlone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Later: true, Configure: backupsEvery(time.Second, "")})
 		dir := filepath.Join(c.Members[0].Dir, "backups")
@@ -112,6 +114,7 @@ func TestAFreshNodeAcceptsAFolderOfBackupsAndLeavesThemAlone(t *testing.T) {
 }
 
 func TestANodeWithoutAScheduleReportsNoBackups(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		_, measured := samples(c, 0)["backup_interval_seconds"]
@@ -123,6 +126,7 @@ func TestANodeWithoutAScheduleReportsNoBackups(t *testing.T) {
 }
 
 func TestNoScheduledBackupHoldsAPrivateKey(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		shared := t.TempDir()
 		e := foundEnrolled(t, 2, func(cfg *transport.Config) { backupsEvery(time.Second, shared)(0, cfg) })

@@ -14,6 +14,7 @@ import (
 )
 
 func TestASessionAboveTheLimitIsRefusedUntilAnotherEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Limits.Sessions = 1 }})
 		w := as(t, c, "w1", 0)
@@ -36,6 +37,7 @@ func TestASessionAboveTheLimitIsRefusedUntilAnotherEnds(t *testing.T) {
 }
 
 func TestMetricsCountCancelledItemsAndQueueRules(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		registry := prometheus.NewRegistry()
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Metrics = registry }})
@@ -69,6 +71,7 @@ func TestMetricsCountCancelledItemsAndQueueRules(t *testing.T) {
 }
 
 func TestMetricsAddUpTheBoardsBeyondFifty(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		registry := prometheus.NewRegistry()
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Metrics = registry }})

@@ -11,6 +11,7 @@ import (
 )
 
 func TestStatusReportsSkewAndTimestampsFollowTheCorrectedClock(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var ahead atomic.Int64
 		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) {

@@ -123,6 +123,7 @@ func (c caller) openLoop() string {
 }
 
 func TestAFollowerForwardsAWriteAndEveryAnswerNamesTheLeader(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Members[c.Leader()].Server
@@ -165,6 +166,7 @@ func signed(t *testing.T, cluster, node string) context.Context {
 }
 
 func TestP33AForwardedCommandIsNeverForwardedFurther(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		follower := c.Follower()
@@ -191,6 +193,7 @@ func TestP33AForwardedCommandIsNeverForwardedFurther(t *testing.T) {
 }
 
 func TestNobodyClaimsAnotherNameAlsoNotThroughForwarding(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		for _, i := range []int{c.Leader(), c.Follower()} {
@@ -256,6 +259,7 @@ func lateAnswer(w caller, ctx context.Context, cmd *boardpb.Command) <-chan *boa
 }
 
 func TestT74WithoutAMajorityEveryCallIsUnavailableWithinFiveSeconds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -296,6 +300,7 @@ func TestT74WithoutAMajorityEveryCallIsUnavailableWithinFiveSeconds(t *testing.T
 }
 
 func TestT74ANodeCutOffFromItsPeersSaysSoAndTheOthersServe(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		old := c.Leader()
@@ -317,6 +322,7 @@ func TestT74ANodeCutOffFromItsPeersSaysSoAndTheOthersServe(t *testing.T) {
 }
 
 func TestAWriteIsNotAcknowledgedAndNotVisibleBeforeAMajorityHasIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -354,6 +360,7 @@ func TestAWriteIsNotAcknowledgedAndNotVisibleBeforeAMajorityHasIt(t *testing.T) 
 }
 
 func TestT34AnAnswerThatWasLostIsGivenAgainByAnotherNodeAndTheWriteHappensOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader, follower := c.Leader(), c.Follower()
@@ -407,6 +414,7 @@ func TestT34AnAnswerThatWasLostIsGivenAgainByAnotherNodeAndTheWriteHappensOnce(t
 }
 
 func TestForwardedCommandsEndAsUnknownWhenAnotherLeaderIsHeardOf(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader, follower := c.Leader(), c.Follower()
@@ -432,6 +440,7 @@ func TestForwardedCommandsEndAsUnknownWhenAnotherLeaderIsHeardOf(t *testing.T) {
 }
 
 func TestALeaderThatDiesCostsCallersAPauseAndNoError(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader, follower := c.Leader(), c.Follower()

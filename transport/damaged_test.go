@@ -12,6 +12,7 @@ import (
 // A store that failed while the node was opened ended the goroutine of whoever opened it: the
 // process lived on without a node and without a word.
 func TestANodeWithADamagedLogSaysSoAndStops(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		follower := c.Follower()

@@ -25,6 +25,7 @@ import (
 )
 
 func TestAStopHandsLeadershipOverFinishesCallsAndTellsStreamsWhereToGo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -77,6 +78,7 @@ func TestAStopHandsLeadershipOverFinishesCallsAndTellsStreamsWhereToGo(t *testin
 }
 
 func TestANodeThatIsAloneStopsWithoutAWarning(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var said journal
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) {
@@ -92,6 +94,7 @@ func TestANodeThatIsAloneStopsWithoutAWarning(t *testing.T) {
 }
 
 func TestAStopFinishesACallThatIsRunning(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		follower := c.Follower()
@@ -112,6 +115,7 @@ func TestAStopFinishesACallThatIsRunning(t *testing.T) {
 }
 
 func TestAStopWithoutAMajorityEndsWithinItsBounds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) { cfg.DrainDelay = 3 * time.Second }})
 		leader := c.Leader()
@@ -138,6 +142,7 @@ func health(t *testing.T, conn *grpc.ClientConn, service string) healthpb.Health
 }
 
 func TestASecondStopWaitsForTheFirst(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) { cfg.DrainDelay = 3 * time.Second }})
 		server, began := c.Members[c.Follower()].Server, time.Now()
@@ -159,6 +164,7 @@ func TestASecondStopWaitsForTheFirst(t *testing.T) {
 }
 
 func TestHealthFindsTheLeaderAndWhoServesReads(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		const serving, not = healthpb.HealthCheckResponse_SERVING, healthpb.HealthCheckResponse_NOT_SERVING
@@ -237,6 +243,7 @@ func TestReadinessKnowsALeaderAndLivenessNeverAsksForOne(t *testing.T) {
 }
 
 func TestAFullDiskEndsTheServerAndNamesTheWayBack(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		follower := c.Follower()
@@ -275,6 +282,7 @@ func TestABusyPortIsNamedWithItsFlag(t *testing.T) {
 }
 
 func TestT75AClientThatPingsAsOursDoIsNotCutOff(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		for name, option := range clientPings() {
@@ -299,6 +307,7 @@ func TestT75AClientThatPingsAsOursDoIsNotCutOff(t *testing.T) {
 }
 
 func TestT57ARequestOfOneMebibytePassesAndOneByteMoreIsNamed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		op := as(t, c, "op", c.Follower())
@@ -339,6 +348,7 @@ func TestT57ARequestOfOneMebibytePassesAndOneByteMoreIsNamed(t *testing.T) {
 }
 
 func TestAServerWithoutAuthenticationOnTheNetworkWarnsInItsStatus(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Later: true, Configure: func(_ int, cfg *transport.Config) {
 			cfg.UnsafeNoAuthOnNetwork = true

@@ -204,6 +204,7 @@ func refusedWith(t *testing.T, err error, want string) {
 }
 
 func TestNodesJoinWithAStringAndAnyOfThemAdmitsTheFirstAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 3, nil)
 		ann := e.holderOf(e.loginString(0), invite.Login)
@@ -244,6 +245,7 @@ func TestNodesJoinWithAStringAndAnyOfThemAdmitsTheFirstAgain(t *testing.T) {
 }
 
 func TestLaterStartsIgnoreInitAndAnExpiredString(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 3, nil)
 		authority := e.read(0, "ca.crt")
@@ -268,6 +270,7 @@ func TestLaterStartsIgnoreInitAndAnExpiredString(t *testing.T) {
 }
 
 func TestAJoinIsRefusedWithItsCause(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		good, short, revoked := e.joinString(0, 0), e.joinString(0, time.Minute), e.joinString(0, 0)
@@ -313,6 +316,7 @@ func TestAJoinIsRefusedWithItsCause(t *testing.T) {
 }
 
 func TestANameAtAnotherAddressIsFreedOnlyByAnOperator(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 3, nil)
 		e.Kill(0)
@@ -331,6 +335,7 @@ func TestANameAtAnotherAddressIsFreedOnlyByAnOperator(t *testing.T) {
 }
 
 func TestANodeThatIsCutOffDoesNotHonourARevokedString(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 3, nil)
 		made, err := e.local(0).InviteNode(t.Context(), 0, e.Addr(2))
@@ -350,6 +355,7 @@ func TestANodeThatIsCutOffDoesNotHonourARevokedString(t *testing.T) {
 }
 
 func TestTheSecretOfAJoinStringOpensNothingElse(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		holder := e.holderOf(e.joinString(0, 0).Text, invite.Join)
@@ -380,6 +386,7 @@ func TestTheSecretOfAJoinStringOpensNothingElse(t *testing.T) {
 }
 
 func TestJoinStringsNeedFeatureLevel3(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, func(c *transport.Config) { c.MaxFeatureLevel = 2 })
 		if _, err := e.local(0).InviteNode(t.Context(), 0); !errors.Is(err, client.ErrNotActive) {
@@ -390,6 +397,7 @@ func TestJoinStringsNeedFeatureLevel3(t *testing.T) {
 }
 
 func TestATokenExpiresOnAnIdleCluster(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		ann := e.holderOf(e.loginString(90*time.Second), invite.Login)
@@ -431,6 +439,7 @@ func (e *enrolled) handshake(ctx context.Context, i int, trusted []byte) (*tls.C
 }
 
 func TestACertificateOfOneMinuteIsAlwaysValid(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, func(c *transport.Config) { c.Enrollment.CertTTL = time.Minute })
 		serials := map[string]bool{}
@@ -455,6 +464,7 @@ func TestACertificateOfOneMinuteIsAlwaysValid(t *testing.T) {
 }
 
 func TestTheAuthorityIsReplacedFileByFile(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 3, nil)
 		next, err := certs.NewAuthority("next")
@@ -493,6 +503,7 @@ func TestTheAuthorityIsReplacedFileByFile(t *testing.T) {
 }
 
 func TestABackupForAnOlderClientLeavesJoinStringsOut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		e.joinString(0, 0)
@@ -508,6 +519,7 @@ func TestABackupForAnOlderClientLeavesJoinStringsOut(t *testing.T) {
 }
 
 func TestACertificateIsValidWhereTheClockIsWeeksBehind(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		own, _ := certs.Parse(e.read(0, "node.crt"))
@@ -520,6 +532,7 @@ func TestACertificateIsValidWhereTheClockIsWeeksBehind(t *testing.T) {
 }
 
 func TestAMemberStartsWithoutTheAuthoritysKeyOrItsBackupDirectory(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		e.Kill(0)
@@ -543,6 +556,7 @@ func TestAMemberStartsWithoutTheAuthoritysKeyOrItsBackupDirectory(t *testing.T) 
 }
 
 func TestANodeThatWasReplacedSaysSoWhenItReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 3, nil)
 		text, third := e.with[2].JoinString, e.Members[2]
@@ -559,6 +573,7 @@ func TestANodeThatWasReplacedSaysSoWhenItReturns(t *testing.T) {
 }
 
 func TestOfTwoNodesThatJoinUnderOneNameOneIsRefused(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		text := e.joinString(0, 0).Text
@@ -573,6 +588,7 @@ func TestOfTwoNodesThatJoinUnderOneNameOneIsRefused(t *testing.T) {
 }
 
 func TestStatusNamesABlockedRaftPortAndASecondCluster(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
 		e.change = func(c *transport.Config) { c.AdvertiseRaft = e.Members[1].Host + ":1" }

@@ -38,6 +38,7 @@ func backedUpRevs(t *testing.T, conn *client.Client, stale bool) (revs [2]uint64
 }
 
 func TestABackupHoldsEveryAcknowledgedWriteOrFails(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		cutOff := c.Leader()
@@ -69,6 +70,7 @@ func TestABackupHoldsEveryAcknowledgedWriteOrFails(t *testing.T) {
 }
 
 func TestAStaleBackupIsRefusedWhileARestartedNodeHasNotAppliedItsLog(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		conn := dialNodes(t, c, c.Addr(0))

@@ -22,6 +22,7 @@ func outages() map[string]func(*clustertest.Cluster, int) {
 }
 
 func TestEveryHandoverWorksBesideADeadOrHungVoter(t *testing.T) {
+	t.Parallel()
 	for _, act := range []string{"step-down", "stop", "remove", "demote"} {
 		for outage, fail := range outages() {
 			t.Run(act+"/"+outage, func(t *testing.T) {
@@ -75,6 +76,7 @@ func TestEveryHandoverWorksBesideADeadOrHungVoter(t *testing.T) {
 }
 
 func TestAFollowerRemovesALeaderThatHasJustFailed(t *testing.T) {
+	t.Parallel()
 	for outage, fail := range outages() {
 		bubble(t, func(t *testing.T) {
 			c := clustertest.Start(t, clustertest.Options{})
@@ -89,6 +91,7 @@ func TestAFollowerRemovesALeaderThatHasJustFailed(t *testing.T) {
 }
 
 func TestWithoutAMajorityAnOperatorIsAdvisedAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, leads := range []bool{true, false} {
 		t.Run(fmt.Sprint("the survivor led: ", leads), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -122,6 +125,7 @@ func TestWithoutAMajorityAnOperatorIsAdvisedAtOnce(t *testing.T) {
 }
 
 func TestEmptyNodesInThePlaceOfTheMajorityDoNotHideTheAdvice(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		g.Kill(1, 2)
@@ -139,6 +143,7 @@ func TestEmptyNodesInThePlaceOfTheMajorityDoNotHideTheAdvice(t *testing.T) {
 }
 
 func TestAnOperatorGetsPastANodeThatIsCutOffFromTheMajority(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		g.Isolate(0) // the client's first endpoint
@@ -150,6 +155,7 @@ func TestAnOperatorGetsPastANodeThatIsCutOffFromTheMajority(t *testing.T) {
 }
 
 func TestTheFollowerThatTakesOverConfirmsTheLeadersRemoval(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		asked := c.Follower()

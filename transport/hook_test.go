@@ -77,6 +77,7 @@ func said(content string) *boardpb.Command {
 // spells it otherwise. The hook runs once, at the node that was asked; its words reach the author, the
 // refusal is noted, and nothing is stored.
 func TestSM49AWordIsRejectedWhereverItWouldStand(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var asked heard
 		c := clustertest.Start(t, hooked(transport.Hooks{BeforeWrite: func(_ context.Context, e *transport.Exchange) (string, error) {
@@ -120,6 +121,7 @@ func TestSM49AWordIsRejectedWhereverItWouldStand(t *testing.T) {
 
 // What a txn makes of a file is known only when it is applied: no hook could be shown it.
 func TestSM49ATxnWritesWholeFilesOrNoneUnderAHook(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, hooked(transport.Hooks{BeforeWrite: func(_ context.Context, e *transport.Exchange) (string, error) {
 			return noPasswords(e), nil
@@ -144,6 +146,7 @@ func TestSM49ATxnWritesWholeFilesOrNoneUnderAHook(t *testing.T) {
 // A file that changes while the hook looks at what it would hold is looked at again: what is stored
 // was seen. After three repeats it is a conflict.
 func TestSM49WhatIsStoredIsWhatTheHookSaw(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var other caller
 		var asked heard
@@ -181,6 +184,7 @@ func TestSM49WhatIsStoredIsWhatTheHookSaw(t *testing.T) {
 
 // What was answered once is answered again, whatever the hook would say by then.
 func TestSM49ACommandThatIsSentAgainGetsItsFirstAnswer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		reject := ""
 		c := clustertest.Start(t, hooked(transport.Hooks{BeforeWrite: func(context.Context, *transport.Exchange) (string, error) { return reject, nil }}))
@@ -202,6 +206,7 @@ func TestSM49ACommandThatIsSentAgainGetsItsFirstAnswer(t *testing.T) {
 
 // A hook that fails, or takes longer than it has, rejects: nothing passes unseen.
 func TestSM49AHookThatFailsRejects(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		slow := false
 		c := clustertest.Start(t, hooked(transport.Hooks{BeforeWrite: func(ctx context.Context, _ *transport.Exchange) (string, error) {
@@ -226,6 +231,7 @@ func TestSM49AHookThatFailsRejects(t *testing.T) {
 
 // A hook after a read gets the very message that the reader gets, of every way to read.
 func TestSM49AHookSeesExactlyWhatIsShown(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var told heard
 		c := clustertest.Start(t, hooked(transport.Hooks{AfterRead: func(_ context.Context, e *transport.Exchange) error {

@@ -27,6 +27,7 @@ func workBatch(loop string, n int, step func(i int) *boardpb.WorkStep) *boardpb.
 
 // A hook that knows only the operation complete must see, and be able to reject, each completion of a batch.
 func TestHooksSeeEachStepOfABatchAsACommandOfItsOwn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var asked, told heard
 		var slow atomic.Bool
@@ -95,6 +96,7 @@ func TestHooksSeeEachStepOfABatchAsACommandOfItsOwn(t *testing.T) {
 
 // Calls that a hook saw side by side before they shared a batch must not queue up for it now.
 func TestASlowHookSeesAllStepsOfABatchAtOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		const items, hookTakes = 100, 300 * time.Millisecond
 		var slow atomic.Bool

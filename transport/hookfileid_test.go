@@ -13,6 +13,7 @@ import (
 )
 
 func TestAHooksRuleAboutAPathBindsWritesByID(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var loop *client.Loop
 		var moved atomic.Bool

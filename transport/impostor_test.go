@@ -58,6 +58,7 @@ func whole(t *testing.T, c *clustertest.Cluster, i int) bool {
 }
 
 func TestP26T78ACopyOfALiveMembersDirectoryIsRefusedAndOpensNothing(t *testing.T) {
+	t.Parallel()
 	for _, role := range []string{"leader", "follower"} {
 		bubble(t, func(t *testing.T) {
 			c := clustertest.Start(t, clustertest.Options{Configure: noStores(t, 3)})
@@ -77,6 +78,7 @@ func TestP26T78ACopyOfALiveMembersDirectoryIsRefusedAndOpensNothing(t *testing.T
 }
 
 func TestP26T78ACopyThatStatesTheAddressesOfTheOriginalIsRefusedToo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var states transport.Config
 		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) {
@@ -93,6 +95,7 @@ func TestP26T78ACopyThatStatesTheAddressesOfTheOriginalIsRefusedToo(t *testing.T
 }
 
 func TestP26T78ACopyThatReachesOnlyOneOfThemIsRefusedAllTheSame(t *testing.T) {
+	t.Parallel()
 	for _, reached := range []string{"the original", "a peer"} {
 		bubble(t, func(t *testing.T) {
 			c := clustertest.Start(t, clustertest.Options{Configure: noStores(t, 3)})
@@ -111,6 +114,7 @@ func TestP26T78ACopyThatReachesOnlyOneOfThemIsRefusedAllTheSame(t *testing.T) {
 }
 
 func TestP27AMemberThatReachesNobodyStartsAtANewAddressAllTheSame(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		moved := c.Follower()
@@ -131,6 +135,7 @@ func TestP27AMemberThatReachesNobodyStartsAtANewAddressAllTheSame(t *testing.T) 
 }
 
 func TestP27NoDoorTakesAnAddressForAnIDThatIsAliveElsewhere(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader, victim := c.Leader(), c.Follower()
@@ -198,6 +203,7 @@ func raftHello(t *testing.T, c *clustertest.Cluster, i int, hello *wirepb.HelloR
 }
 
 func TestP27ACopyThatWasBelievedIsForgottenWithinSecondsOfItsEnd(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))

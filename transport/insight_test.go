@@ -11,6 +11,7 @@ import (
 )
 
 func TestTheReadsThatExplainAQueueStayWithinATokensKeys(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx, now := guardedCluster(t), t.Context(), client.ReadOptions{}
 		boardOf := func(name string, keys ...string) *client.Board {

@@ -20,6 +20,7 @@ func claimAll(loop string, n int) *boardpb.Command {
 }
 
 func TestT57AnAnswerTooLargeToSendCostsItsCallAndNoOther(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		largeAnswer(t, "at the leader", as(t, c, "w1", c.Leader()))

@@ -41,6 +41,7 @@ func (c *heldCluster) settlesAt(want uint32) {
 }
 
 func TestANewClusterRaisesItsLevelInItsFirstEntry(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var first, raised atomic.Uint64
 		clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
@@ -59,6 +60,7 @@ func TestANewClusterRaisesItsLevelInItsFirstEntry(t *testing.T) {
 
 // The released binary of level 2 goes on after a step from level 1 to level 3, which it takes for a refused command.
 func TestTheLevelRisesOneAtATime(t *testing.T) {
+	t.Parallel()
 	for _, hold := range []uint32{0, 1} {
 		bubble(t, func(t *testing.T) {
 			var reached atomic.Uint32
@@ -79,6 +81,7 @@ func TestTheLevelRisesOneAtATime(t *testing.T) {
 }
 
 func TestTheLevelRisesAsFarAsTheLowestHoldAllows(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := startHeld(t, map[int]uint32{1: 2, 2: 1})
 		c.settlesAt(1)
@@ -95,6 +98,7 @@ func TestTheLevelRisesAsFarAsTheLowestHoldAllows(t *testing.T) {
 }
 
 func TestOneNodeHoldsTheLevelAndTheRefusalNamesIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := startHeld(t, map[int]uint32{2: 1})
 		c.settlesAt(1)
@@ -112,6 +116,7 @@ func TestOneNodeHoldsTheLevelAndTheRefusalNamesIt(t *testing.T) {
 }
 
 func TestAStaleRecordDoesNotRaiseTheLevel(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := startHeld(t, map[int]uint32{2: 1})
 		c.settlesAt(1)
@@ -138,6 +143,7 @@ func TestAStaleRecordDoesNotRaiseTheLevel(t *testing.T) {
 }
 
 func TestANodeThatJoinsCanHoldTheLevelUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := startHeld(t, map[int]uint32{2: 1, 3: 1})
 		c.Add("joiner")
@@ -154,6 +160,7 @@ func TestANodeThatJoinsCanHoldTheLevelUntilItIsRemoved(t *testing.T) {
 }
 
 func TestAHoldAfterTheRiseKeepsTheNodeRunningAndIsReported(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := startHeld(t, map[int]uint32{})
 		c.settlesAt(fsm.MaxLevel)

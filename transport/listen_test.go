@@ -35,6 +35,7 @@ func (l *shortOfBuffers) Accept() (net.Conn, error) {
 }
 
 func TestAPortOutlastsAFailedAcceptAndALostPortEndsTheNode(t *testing.T) {
+	t.Parallel()
 	const web, admin = "127.0.1.1:8972", "127.0.1.1:8973"
 	for flag, addr := range map[string]string{"--grpc-addr": "127.0.1.1:8970", "--raft-addr": "127.0.1.1:8971", "--http-addr": web, "--admin-addr": admin} {
 		bubble(t, func(t *testing.T) {
@@ -63,6 +64,7 @@ func TestAPortOutlastsAFailedAcceptAndALostPortEndsTheNode(t *testing.T) {
 }
 
 func TestIdleHealthAndReflectionStreamsDoNotHoldUpAStop(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		conn := c.Conn("balancer", 0)
@@ -87,6 +89,7 @@ func TestIdleHealthAndReflectionStreamsDoNotHoldUpAStop(t *testing.T) {
 }
 
 func TestAConnectionThatNeverSpeaksDelaysAStopOnlyByItsHandshake(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		_, err := c.Dial(context.Background(), c.Addr(0))

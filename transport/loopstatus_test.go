@@ -10,6 +10,7 @@ import (
 )
 
 func TestT57TheLeasesOfALoopComeInPages(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)

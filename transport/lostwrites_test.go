@@ -48,6 +48,7 @@ func loseWrites(t *testing.T, c *clustertest.Cluster, write func()) {
 }
 
 func TestAnOldCopyStopsTheNodeThatHasTheWritesAndARecoveryBringsThemBack(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{node.WALLog, node.BoltLog} {
 		bubble(t, func(t *testing.T) {
 			c := startDiskCluster(t, store)
@@ -82,6 +83,7 @@ func TestAnOldCopyStopsTheNodeThatHasTheWritesAndARecoveryBringsThemBack(t *test
 }
 
 func TestANodeStartsWithADamagedCommitMarkAndWritesANewOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := startDiskCluster(t, node.WALLog)
 		c.write(1)
@@ -96,6 +98,7 @@ func TestANodeStartsWithADamagedCommitMarkAndWritesANewOne(t *testing.T) {
 }
 
 func TestAClientReportsARevisionThatWentBack(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		boards := map[string]*client.Board{}
@@ -138,6 +141,7 @@ func TestAClientReportsARevisionThatWentBack(t *testing.T) {
 }
 
 func TestOldAnswersAndANewBoardAreNoRevisionThatWentBack(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		conn := dialNodes(t, c, c.Addrs()...)

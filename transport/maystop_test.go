@@ -53,6 +53,7 @@ func (s stopper) want(nodes ...int) {
 }
 
 func TestANodeThatKeepsTheMajorityStopsOnlyWhenAnotherIsBack(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := keepingMajority(t, 3)
 		s.Kill(s.Leader()) // the election that follows is no lost majority
@@ -67,6 +68,7 @@ func TestANodeThatKeepsTheMajorityStopsOnlyWhenAnotherIsBack(t *testing.T) {
 }
 
 func TestNodesThatKeepTheMajorityDoNotWaitForEachOther(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := keepingMajority(t, 3)
 		s.tell(0, 1)

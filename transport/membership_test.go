@@ -39,6 +39,7 @@ func clusterStatus(t *testing.T, c *clustertest.Cluster, i int) *wirepb.StatusRe
 func voters(t *testing.T, c *clustertest.Cluster, i int) uint32 { return clusterStatus(t, c, i).Voters }
 
 func TestAFreshNodeJoinsByItselfAndVotesWhenItHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))
@@ -51,6 +52,7 @@ func TestAFreshNodeJoinsByItselfAndVotesWhenItHasCaughtUp(t *testing.T) {
 }
 
 func TestASingleNodeFoundsItsClusterAlone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))
@@ -68,6 +70,7 @@ func TestASingleNodeFoundsItsClusterAlone(t *testing.T) {
 }
 
 func TestP26TwoNodesOfThreeFoundNothingAndTheThirdCompletesIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Later: true})
 		c.Restart(1)
@@ -94,6 +97,7 @@ func TestP26TwoNodesOfThreeFoundNothingAndTheThirdCompletesIt(t *testing.T) {
 }
 
 func TestP26AFounderKilledAtAnyMomentResumesTheSameCluster(t *testing.T) {
+	t.Parallel()
 	for after := 0 * time.Millisecond; after < time.Second; after += 97 * time.Millisecond {
 		bubble(t, func(t *testing.T) {
 			c := clustertest.Start(t, clustertest.Options{Later: true})
@@ -123,6 +127,7 @@ func TestP26AFounderKilledAtAnyMomentResumesTheSameCluster(t *testing.T) {
 }
 
 func TestTwoFoundersWithOneNameAreTold(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Later: true, Configure: func(_ int, cfg *transport.Config) { cfg.Name = "same" }})
 		for i := range c.Members {
@@ -143,6 +148,7 @@ func TestTwoFoundersWithOneNameAreTold(t *testing.T) {
 }
 
 func TestT78AWipedNodeIsRefusedByItsNameAndTakesItsPlaceOnceTheOldOneIsRemoved(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))
@@ -184,6 +190,7 @@ func TestT78AWipedNodeIsRefusedByItsNameAndTakesItsPlaceOnceTheOldOneIsRemoved(t
 }
 
 func TestT78ARemovedNodeThatReturnsSaysSoAndStops(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		gone := c.Follower()
@@ -208,6 +215,7 @@ func TestT78ARemovedNodeThatReturnsSaysSoAndStops(t *testing.T) {
 }
 
 func TestRemovingARunningNodeStopsItWithTheReason(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		gone := c.Follower()
@@ -223,6 +231,7 @@ func TestRemovingARunningNodeStopsItWithTheReason(t *testing.T) {
 }
 
 func TestP25RemovingTheLeaderHandsOverFirst(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -238,6 +247,7 @@ func TestP25RemovingTheLeaderHandsOverFirst(t *testing.T) {
 }
 
 func TestPromoteDemoteAndStepDownWorkFromAnyNode(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) { cfg.Nonvoter = i == 3 }})
 		m := c.Add("n4")
@@ -273,6 +283,7 @@ func TestPromoteDemoteAndStepDownWorkFromAnyNode(t *testing.T) {
 }
 
 func TestP34ANodeWithOtherTimingIsNotLetIn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		_, err := wirepb.NewPeerClient(c.Conn("client", 0)).Join(t.Context(), &wirepb.JoinRequest{
@@ -285,6 +296,7 @@ func TestP34ANodeWithOtherTimingIsNotLetIn(t *testing.T) {
 }
 
 func TestP27ARestartOfAllFindsTheOthersByTheAddressBook(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		alone := false
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
@@ -312,6 +324,7 @@ func TestP27ARestartOfAllFindsTheOthersByTheAddressBook(t *testing.T) {
 }
 
 func TestT79AllNodesMoveToNewAddressesAndStayThreeMembers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))
@@ -370,6 +383,7 @@ func memberAddrs(t *testing.T, c *clustertest.Cluster, i int) (*wirepb.MembersRe
 }
 
 func TestEveryNodeTellsTheMembersAtOnceFromItsOwnState(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		gone := c.Follower()
@@ -405,6 +419,7 @@ func TestEveryNodeTellsTheMembersAtOnceFromItsOwnState(t *testing.T) {
 }
 
 func TestANodeWithoutAClusterKnowsNoMembers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Later: true})
 		c.Restart(0)
@@ -415,6 +430,7 @@ func TestANodeWithoutAClusterKnowsNoMembers(t *testing.T) {
 }
 
 func TestStatusNamesWhoDoesNotAnswerWithinABound(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		if s := clusterStatus(t, c, 0); s.Health != "healthy" || s.CanLose != 1 || len(s.Nodes) != 3 || s.Leader == nil {
@@ -439,6 +455,7 @@ func TestStatusNamesWhoDoesNotAnswerWithinABound(t *testing.T) {
 }
 
 func TestStatusNamesANodeWhosePlaceAnotherOneTook(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		gone := c.Follower()
@@ -461,6 +478,7 @@ func TestStatusNamesANodeWhosePlaceAnotherOneTook(t *testing.T) {
 }
 
 func TestSettingsAndSnapshotsOfTheCluster(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		op, ctx := operator(t, c, c.Follower())

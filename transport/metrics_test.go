@@ -30,6 +30,7 @@ func samples(c *clustertest.Cluster, i int) map[string]float64 {
 }
 
 func TestMetricsSayHowMuchSpaceANodeRequires(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var free atomic.Uint64
 		free.Store(1 << 40)
@@ -52,6 +53,7 @@ func TestMetricsSayHowMuchSpaceANodeRequires(t *testing.T) {
 }
 
 func TestMetricsCountTheVotersThatAnswer(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -67,6 +69,7 @@ func TestMetricsCountTheVotersThatAnswer(t *testing.T) {
 }
 
 func TestBoardsBeyondFiftyHaveNoCountersButCanBeTheFullest(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		s := openSession(t, as(t, c, "w1", 0))

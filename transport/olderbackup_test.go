@@ -43,6 +43,7 @@ func noError(t *testing.T, err error) {
 func TestACallerThatStatesNoLevelGetsBackupsOfLevel1(t *testing.T) { wantBackupsOfLevel(t, 1) }
 
 func TestACallerThatStatesLevel2GetsBackupsOfThatLevel(t *testing.T) {
+	t.Parallel()
 	wantBackupsOfLevel(t, 2, "raftboard-level", "2")
 }
 
@@ -124,6 +125,7 @@ func backUpWithClient(t *testing.T, c *clustertest.Cluster) string {
 }
 
 func TestABackupThatLevel1CannotHoldIsRefusedBeforeItsFirstByte(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)
@@ -145,6 +147,7 @@ func TestABackupThatLevel1CannotHoldIsRefusedBeforeItsFirstByte(t *testing.T) {
 }
 
 func TestAPostedDelayStopsBackupsOfLevel1UntilItEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := as(t, clustertest.Start(t, clustertest.Options{Nodes: 1}), "w1", 0)
 		w.ok(&boardpb.Command{Board: "default", Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{
@@ -160,6 +163,7 @@ func TestAPostedDelayStopsBackupsOfLevel1UntilItEnds(t *testing.T) {
 }
 
 func TestAStalledSnapshotOfLevel1EndsWithAnError(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)

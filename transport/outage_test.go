@@ -37,6 +37,7 @@ func wantInLog(t *testing.T, log, text string, times int) {
 }
 
 func TestAnOutageIsLoggedWhenItBeginsOnceAMinuteAndWhenItEnds(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c, news := loggedCluster(t, func(*transport.Config) {})
 		after := func(d time.Duration) string {
@@ -59,6 +60,7 @@ func TestAnOutageIsLoggedWhenItBeginsOnceAMinuteAndWhenItEnds(t *testing.T) {
 }
 
 func TestACleanStopLogsNoError(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c, news := loggedCluster(t, func(*transport.Config) {})
 		leader := c.Leader()
@@ -74,6 +76,7 @@ func TestACleanStopLogsNoError(t *testing.T) {
 }
 
 func TestANodeAtADeadOnesAddressDoesNotAnswerInItsPlace(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c, news := loggedCluster(t, func(*transport.Config) {})
 		leader, replaced := c.Leader(), c.Follower()
@@ -99,6 +102,7 @@ func TestANodeAtADeadOnesAddressDoesNotAnswerInItsPlace(t *testing.T) {
 }
 
 func TestStatusWarnsOfASurplusVoterAndOfTwoVoters(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c, news := loggedCluster(t, func(cfg *transport.Config) { cfg.BootstrapExpect = 3 })
 		late := c.Add("n4").Index
@@ -120,6 +124,7 @@ func TestStatusWarnsOfASurplusVoterAndOfTwoVoters(t *testing.T) {
 }
 
 func TestAStopDoesNotWaitForRaftsCallsToAHungMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c, news := loggedCluster(t, func(*transport.Config) {})
 		leader := c.Leader()
@@ -138,6 +143,7 @@ func TestAStopDoesNotWaitForRaftsCallsToAHungMember(t *testing.T) {
 }
 
 func TestStatusTellsANodeThatStartsFromOneThatLostItsData(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slowDisk atomic.Bool
 		opened := make(chan struct{})
@@ -170,6 +176,7 @@ func TestStatusTellsANodeThatStartsFromOneThatLostItsData(t *testing.T) {
 }
 
 func TestTheLogSaysWhoActedOnWhichNode(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c, news := loggedCluster(t, func(*transport.Config) {})
 		next := c.Follower()

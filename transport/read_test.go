@@ -34,6 +34,7 @@ func (c caller) readError(request *wirepb.ReadRequest) *boardpb.Result {
 }
 
 func TestReadsSeeWhatTheirConsistencyPromises(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		behind := c.Follower()
@@ -69,6 +70,7 @@ func TestReadsSeeWhatTheirConsistencyPromises(t *testing.T) {
 }
 
 func TestAQueryThatMakesNoSenseIsNamed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)
@@ -107,6 +109,7 @@ func TestAQueryThatMakesNoSenseIsNamed(t *testing.T) {
 }
 
 func TestT57LongAnswersComeInPagesThatLoseNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)
@@ -157,6 +160,7 @@ func TestT57LongAnswersComeInPagesThatLoseNothing(t *testing.T) {
 }
 
 func TestReadsTellALoopWhichLeasesItLost(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())
@@ -189,6 +193,7 @@ func TestReadsTellALoopWhichLeasesItLost(t *testing.T) {
 }
 
 func TestBoardsAreListedWithTheImplicitOne(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "op", 0)
@@ -215,6 +220,7 @@ func TestBoardsAreListedWithTheImplicitOne(t *testing.T) {
 }
 
 func TestACallWithoutANameIsUnauthenticatedOnEveryFace(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		board, cluster := wirepb.NewBoardClient(c.Conn("client", 0)), wirepb.NewClusterClient(c.Conn("client", 0))
@@ -259,6 +265,7 @@ func TestACallWithoutANameIsUnauthenticatedOnEveryFace(t *testing.T) {
 }
 
 func TestAPageOfEventsNamesTheOldestRevOfTheFeed(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())
@@ -284,6 +291,7 @@ func TestAPageOfEventsNamesTheOldestRevOfTheFeed(t *testing.T) {
 }
 
 func TestACursorBehindTheLastEventOfARevGoesOnWithTheNextRev(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)

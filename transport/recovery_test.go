@@ -71,6 +71,7 @@ func (c diskCluster) wantError(err error, text string) {
 }
 
 func TestARecoveredClusterStopsTheOldNodesAndGrowsAgain(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{node.WALLog, node.BoltLog} {
 		synctest.Test(t, func(t *testing.T) {
 			c := startDiskCluster(t, store)
@@ -107,6 +108,7 @@ func TestARecoveredClusterStopsTheOldNodesAndGrowsAgain(t *testing.T) {
 }
 
 func TestARestartedNodeSavesItsStoredSnapshotUnlessThatIsOutdated(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := diskCluster{clustertest.Start(t, clustertest.Options{Nodes: 3}), t}
 		c.write(1)
@@ -125,6 +127,7 @@ func TestARestartedNodeSavesItsStoredSnapshotUnlessThatIsOutdated(t *testing.T) 
 }
 
 func TestANodeRefusesASnapshotThatWouldFillItsDisk(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := diskCluster{clustertest.Start(t, clustertest.Options{Nodes: 1, Later: true, Configure: func(_ int, cfg *transport.Config) {
 			open := cfg.OpenStores
@@ -144,6 +147,7 @@ func TestANodeRefusesASnapshotThatWouldFillItsDisk(t *testing.T) {
 }
 
 func TestStatusWarnsOfAStartFromAnOlderSnapshot(t *testing.T) {
+	t.Parallel()
 	for _, damaged := range []string{"state.bin", "meta.json"} {
 		synctest.Test(t, func(t *testing.T) {
 			c := startDiskCluster(t, node.BoltLog)

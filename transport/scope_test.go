@@ -10,6 +10,7 @@ import (
 )
 
 func TestAnOperatorOfOneBoardSeesOnlyTheCredentialsOfThatBoard(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		for name, boards := range map[string][]string{"everywhere": nil, "here": {"default"}, "there": {"other"}, "both": {"default", "other"}} {

@@ -67,6 +67,7 @@ func (s *sessionCaller) apply(id uint64, cmd *boardpb.Command) *boardpb.Result {
 }
 
 func TestASessionCarriesManyCallsAndAnswersThemAsTheyAreDone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		follower := c.Follower()
@@ -102,6 +103,7 @@ func TestASessionCarriesManyCallsAndAnswersThemAsTheyAreDone(t *testing.T) {
 }
 
 func TestACallOfASessionEndsWithItsTimeoutOrItsCancel(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -128,6 +130,7 @@ func TestACallOfASessionEndsWithItsTimeoutOrItsCancel(t *testing.T) {
 }
 
 func TestASessionRefusesWhatItCannotCarryAndGoesOn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) {
 			cfg.Limits.InFlightPerSession = 2
@@ -174,6 +177,7 @@ func TestASessionRefusesWhatItCannotCarryAndGoesOn(t *testing.T) {
 }
 
 func TestSeveralCallsTravelInOneMessageForAClientThatSaysSo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		for _, at := range []int{c.Leader(), c.Follower()} {

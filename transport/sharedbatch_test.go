@@ -14,6 +14,7 @@ import (
 )
 
 func TestTheGrantsOfUnansweredClaimsGoBackOnceTheTokenIsReplaced(t *testing.T) {
+	t.Parallel()
 	for _, silence := range []time.Duration{3 * time.Second, 15 * time.Second} { // within the batch's first call, and beyond it
 		t.Run(silence.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

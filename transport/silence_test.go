@@ -15,6 +15,7 @@ import (
 )
 
 func TestALeaderThatIsOnlySlowOrPausedKeepsItsTerm(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	type scene struct {
 		*clustertest.Cluster

@@ -22,6 +22,7 @@ func newestTerm(c *clustertest.Cluster) (newest uint64) {
 }
 
 func TestALeaderWhoseProcessEndsIsFollowedLongBeforeAnyTimeout(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		nodes, killed, held int // the leader is one of the killed
 	}{
@@ -68,6 +69,7 @@ func others(c *clustertest.Cluster, leader int) (list []int) {
 }
 
 func TestNobodyStandsForElectionWhileAMajorityCanReachTheLeader(t *testing.T) {
+	t.Parallel()
 	resets := func(c *clustertest.Cluster, a, b int, reset bool) {
 		from, to := c.Members[a].Host, c.Members[b].Host
 		c.Net.SetShape(from, to, clustertest.Shape{Reset: reset})
@@ -112,6 +114,7 @@ func TestNobodyStandsForElectionWhileAMajorityCanReachTheLeader(t *testing.T) {
 }
 
 func TestLeadersAreFollowedLongBeforeAnyTimeoutAlsoAfterRestarts(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		for round := range 8 {
@@ -135,6 +138,7 @@ func TestLeadersAreFollowedLongBeforeAnyTimeoutAlsoAfterRestarts(t *testing.T) {
 // The others try a node that is down after pauses, which grow to a quarter of a second for Raft and to a
 // second for calls.
 func TestNobodyPausesBeforeANodeThatStartsAgain(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		const rounds, soon = 8, 100 * time.Millisecond
 		c := clustertest.Start(t, clustertest.Options{})

@@ -115,6 +115,7 @@ func askStatus(ctx context.Context, conn *grpc.ClientConn) error {
 }
 
 func TestOnlyNodesAreAnsweredByThePeerServiceAndTheRaftPort(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, p, a := secureCluster(t, time.Hour)
 		nobody := p.client(certs.Paths{CA: filepath.Join(p.dir, "bundle.crt")})
@@ -172,6 +173,7 @@ func TestOnlyNodesAreAnsweredByThePeerServiceAndTheRaftPort(t *testing.T) {
 }
 
 func TestOneEndWithoutTLSIsToldSoOnBothSides(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := &passports{t: t, dir: t.TempDir(), ttl: time.Hour}
 		a := p.authority()
@@ -214,6 +216,7 @@ func TestOneEndWithoutTLSIsToldSoOnBothSides(t *testing.T) {
 }
 
 func TestAuthoritiesAndCertificatesAreExchangedWhileNoCallFails(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, p, old := secureCluster(t, 30*24*time.Hour)
 		member, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "worker-1", Dialer: c.Dial,
@@ -279,6 +282,7 @@ func TestAuthoritiesAndCertificatesAreExchangedWhileNoCallFails(t *testing.T) {
 }
 
 func TestACertificateWithAnHourLeftShowsInStatusLogAndMetrics(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := &passports{t: t, dir: t.TempDir(), ttl: time.Hour}
 		a := p.authority()

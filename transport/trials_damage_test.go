@@ -85,6 +85,7 @@ func rewritten(t *testing.T, m *clustertest.Member, file, advice string) bool {
 }
 
 func TestT85ASingleNodeFindsAWayInWhicheverFileIsGone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, onFiles(1))
 		for i := range 6 {
@@ -156,6 +157,7 @@ func fillSerially(t *testing.T, c *clustertest.Cluster, at, from, to int) {
 }
 
 func TestT85OneOfThreeFindsAWayInWhicheverFileIsGone(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, onFiles(3))
 		victim := c.Follower()
@@ -210,6 +212,7 @@ func TestT85OneOfThreeFindsAWayInWhicheverFileIsGone(t *testing.T) {
 }
 
 func TestT85ABackupWhoseCursorIsCompactedTakesAFullOneAndGoesOn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		fillSerially(t, c, 0, 0, 50)

@@ -16,6 +16,7 @@ import (
 // Trials T-33 and T-34 for a desk: what 50 writers say while the leader is killed twice is there once, in the
 // order of each of them, under the number that its writer was told.
 func TestT33EveryAcknowledgedMessageIsSaidOnceInItsWritersOrder(t *testing.T) {
+	t.Parallel()
 	const writers, each = 50, 20
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})

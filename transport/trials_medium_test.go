@@ -14,6 +14,7 @@ import (
 // The ids of files, the numbers of messages and the versions of a file that all append to are given
 // in the log: whoever was cut off with a minority gets others than those who were not.
 func TestT43FilesAndMessagesOfBothSidesOfACutGetNumbersOfTheirOwn(t *testing.T) {
+	t.Parallel()
 	const creates, others = 20, 5 // of each client at once
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})

@@ -48,6 +48,7 @@ func oneList(t *testing.T, c *clustertest.Cluster) (list string) {
 }
 
 func TestT80ADeadNodeIsRemovedAndNobodyIsWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 5})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))
@@ -112,6 +113,7 @@ func TestT80ADeadNodeIsRemovedAndNobodyIsWithoutAMajority(t *testing.T) {
 }
 
 func TestT80TenNodesComeAndGoAndEveryNodeShowsTheSameMembers(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))

@@ -45,6 +45,7 @@ func readAll(ctx context.Context, face wirepb.BoardClient, dump bool, kind wirep
 }
 
 func TestT44ReadersOfManyRecordsShowOneRevWhileWritersWrite(t *testing.T) {
+	t.Parallel()
 	const readers, writers, each = 50, 5, 30
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
@@ -143,6 +144,7 @@ func (l *logged) take() (lines int, loud []string) {
 }
 
 func TestT45OrdinaryOutcomesLeaveTheErrorLogEmptyAndAreCounted(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		log := &logged{}
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {

@@ -19,6 +19,7 @@ import (
 )
 
 func TestT84NodesKilledUnderLoadHaveTheSameDigestAtTwentyIndexes(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		face := lines(c)
@@ -112,6 +113,7 @@ func alter(t *testing.T, m *clustertest.Member, how func(*boardpb.Batch)) (index
 }
 
 func TestT84ANodeWhoseStoreWasAlteredStopsNamingTheIndexAndComesBackAsANewMember(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		p := newParticipant(t, lines(c), "w1", 0)
@@ -161,6 +163,7 @@ func rejoin(t *testing.T, c *clustertest.Cluster, i int, idOrName, name string) 
 }
 
 func TestT84ABinaryThatIsTooOldForItsLogSaysSoAndLosesNothing(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))
@@ -188,6 +191,7 @@ func TestT84ABinaryThatIsTooOldForItsLogSaysSoAndLosesNothing(t *testing.T) {
 }
 
 func TestT84OldAndNewSpeakAndRefuseEachOtherPolitely(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())

@@ -63,6 +63,7 @@ func fill(t *testing.T, c *clustertest.Cluster, at, from, to int) {
 // that the snapshot takes as long. Its second part, a follower with a tail that never committed, is
 // TestP4AnInstallThatRepeatsItselfEndsTheProcessAndARestartHeals of node.
 func TestT83AFollowerFarBehindASlowLinkCatchesUpWhileWritesGoOn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var said [3]journal
 		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) {
@@ -157,6 +158,7 @@ func (s slowReader) Read(b []byte) (int, error) {
 // T-83: the start of a node with a large state. The state is small, and its disk as slow as a
 // gigabyte is long: the restore takes a minute.
 func TestT83ANodeThatRestoresForLongIsAliveNotReadyAndSaysHowFarItIs(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var said journal
 		pause := time.Duration(0)

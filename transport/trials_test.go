@@ -167,6 +167,7 @@ func theSameOnEveryNode(t testing.TB, c *clustertest.Cluster) {
 }
 
 func TestT01OneOfManyWinsEachClaimAlsoWhenTheLeaderIsStoppedAtTheBarrier(t *testing.T) {
+	t.Parallel()
 	const loops, rounds = 64, 12
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
@@ -246,6 +247,7 @@ func TestT01OneOfManyWinsEachClaimAlsoWhenTheLeaderIsStoppedAtTheBarrier(t *test
 }
 
 func TestT33EveryAcknowledgedAppendIsThereOnceInItsLoopsOrder(t *testing.T) {
+	t.Parallel()
 	const loops, each = 50, 60
 	type item struct{ W, N int }
 	bubble(t, func(t *testing.T) {

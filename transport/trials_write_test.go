@@ -62,6 +62,7 @@ func eachView(ctx context.Context, m *clustertest.Member, look func(*state.View)
 }
 
 func TestT42AnItemIsDoneWithItsResultOrHeldWithoutWhereverTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	// A hop takes 2 ms. The command reaches the leader after one and two other nodes after
 	// the next; a majority has it after the third, and the caller and the others hear of it
 	// after the fourth. In the cut runs it reaches the leader's disk and no other.
@@ -176,6 +177,7 @@ func TestT42AnItemIsDoneWithItsResultOrHeldWithoutWhereverTheLeaderDies(t *testi
 }
 
 func TestT43NothingCollidesOrIsLostAfterAMinorityWasCutOff(t *testing.T) {
+	t.Parallel()
 	const writers, each = 4, 5 // of each node, in each of three phases
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
@@ -288,6 +290,7 @@ func TestT43NothingCollidesOrIsLostAfterAMinorityWasCutOff(t *testing.T) {
 }
 
 func TestT41NoReadOnAnotherNodeIsOlderThanAnAcknowledgedWrite(t *testing.T) {
+	t.Parallel()
 	const rounds = 1200
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
@@ -381,6 +384,7 @@ func TestT41NoReadOnAnotherNodeIsOlderThanAnAcknowledgedWrite(t *testing.T) {
 }
 
 func TestT41AReadOfARevOnACutOffFollowerWaitsForItOrSaysThatItDidNotCome(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		face := lines(c)

@@ -13,6 +13,7 @@ import (
 // A node that holds the call of a claim hears what becomes of it from what it applies. Where a
 // snapshot takes the place of the entries, the grant is in none of them: the node asks.
 func TestLS16AHeldCallIsAnsweredAfterASnapshotSkippedItsGrant(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
 			cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 20, 10, time.Second

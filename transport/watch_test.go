@@ -107,6 +107,7 @@ func versions(t *testing.T, events []*wirepb.WatchEvent, first uint64) {
 }
 
 func TestAWatchFollowsAFailoverOnAnyNodeWithoutGapOrRepeat(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -137,6 +138,7 @@ func TestAWatchFollowsAFailoverOnAnyNodeWithoutGapOrRepeat(t *testing.T) {
 }
 
 func TestAWatchGoesOnAcrossASnapshotInstall(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
 			cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 20, 1, 5*time.Second
@@ -163,6 +165,7 @@ func TestAWatchGoesOnAcrossASnapshotInstall(t *testing.T) {
 }
 
 func TestAWatchFromASnapshotUnderAConstantWriterSeesEveryVersionOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.Leader()
@@ -216,6 +219,7 @@ func TestAWatchFromASnapshotUnderAConstantWriterSeesEveryVersionOnce(t *testing.
 }
 
 func TestT49AnIdleWatchIsToldHowFarItReachesAndResumesThere(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())
@@ -246,6 +250,7 @@ func TestT49AnIdleWatchIsToldHowFarItReachesAndResumesThere(t *testing.T) {
 }
 
 func TestT51AReaderThatDoesNotReadIsCutOffAndLosesNothingByIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Leader())
@@ -313,6 +318,7 @@ func TestT51AReaderThatDoesNotReadIsCutOffAndLosesNothingByIt(t *testing.T) {
 }
 
 func TestT54WatchingNonsenseIsRefusedAtOnce(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())
@@ -361,6 +367,7 @@ func watchersAt(w caller, c *clustertest.Cluster, node int) uint64 {
 }
 
 func TestT53WatchersDieWithTheirClientsAndTheirNumberIsBounded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Limits.Watchers = 5 }})
 		w := as(t, c, "w1", 0)
@@ -390,6 +397,7 @@ func TestT53WatchersDieWithTheirClientsAndTheirNumberIsBounded(t *testing.T) {
 }
 
 func TestAWatchAndAPageOfEventsChooseTheSame(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())

@@ -19,6 +19,7 @@ import (
 // P16 with clients: the leader's disk hangs, its server ends, and callers of the others write
 // on within the bound and a failover.
 func TestP16AServerWhoseDiskHangsEndsAndTheOthersServe(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{
 			Configure: func(_ int, cfg *transport.Config) { cfg.StoreTimeout = 8 * time.Second }})
@@ -41,6 +42,7 @@ func TestP16AServerWhoseDiskHangsEndsAndTheOthersServe(t *testing.T) {
 }
 
 func TestP16ANodeWithLittleSpaceSaysSoAndItsCallersWriteOn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var low [3]atomic.Bool
 		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) {
@@ -82,6 +84,7 @@ func TestP16ANodeWithLittleSpaceSaysSoAndItsCallersWriteOn(t *testing.T) {
 }
 
 func TestP15TheStatusShowsWhatTheSizesOfTheLogAreJudgedBy(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		as(t, c, "w1", 0).ok(set("results/w1/a", "1"))

@@ -60,6 +60,7 @@ func (s *together) until(holds func() bool) {
 }
 
 func TestWatchesThatAskForTheSameAreToldOnceWhereverTheyBegan(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())
@@ -96,6 +97,7 @@ func TestWatchesThatAskForTheSameAreToldOnceWhereverTheyBegan(t *testing.T) {
 }
 
 func TestAWatchThatIsCutOffEndsNoOtherOfItsStream(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Limits.Watchers = 5 }})
 		w := as(t, c, "w1", 0)
@@ -143,6 +145,7 @@ func TestAWatchThatIsCutOffEndsNoOtherOfItsStream(t *testing.T) {
 }
 
 func TestWatchesOfOneStreamEachSeeEveryVersionOnceWhileTheyComeAndGo(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w, writer := as(t, c, "w1", c.Follower()), as(t, c, "w2", c.Leader())
@@ -179,6 +182,7 @@ func TestWatchesOfOneStreamEachSeeEveryVersionOnceWhileTheyComeAndGo(t *testing.
 }
 
 func TestAWatchWhoseServingPanicsIsToldAndTheOthersGoOn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) {
 			cfg.Hooks.AfterRead = func(_ context.Context, e *transport.Exchange) error {
@@ -205,6 +209,7 @@ func TestAWatchWhoseServingPanicsIsToldAndTheOthersGoOn(t *testing.T) {
 }
 
 func TestAWatchWithALongWayToGoHoldsNobodyUp(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)

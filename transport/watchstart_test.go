@@ -14,6 +14,7 @@ import (
 )
 
 func TestT48ACursorOlderThanWhatIsKeptIsToldAndASnapshotGoesOn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Follower())
@@ -78,6 +79,7 @@ func TestT48ACursorOlderThanWhatIsKeptIsToldAndASnapshotGoesOn(t *testing.T) {
 }
 
 func TestT50EveryRevThatIsKeptGivesTheWholeHistoryBehindIt(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		w := as(t, c, "w1", c.Leader())
@@ -112,6 +114,7 @@ func TestT50EveryRevThatIsKeptGivesTheWholeHistoryBehindIt(t *testing.T) {
 }
 
 func TestAStartAboveTheHeadWaitsForItOrIsRefused(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		behind := c.Follower()
@@ -144,6 +147,7 @@ func TestAStartAboveTheHeadWaitsForItOrIsRefused(t *testing.T) {
 }
 
 func TestAWatchOfABoardThatIsMadeAnewEndsWithReset(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		op := as(t, c, "op", c.Leader())

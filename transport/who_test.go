@@ -14,6 +14,7 @@ import (
 )
 
 func TestWhoSaysWhatEachNameDoes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := guardedCluster(t)
 		ctx, stop := context.WithCancel(t.Context())

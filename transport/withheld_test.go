@@ -10,6 +10,7 @@ import (
 )
 
 func TestAResultOutsideATokensKeysIsWithheldAndTheOtherRowsAreListed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g, ctx := guardedCluster(t), t.Context()
 		_, token := g.token(workerNamed("ann"), 0)

@@ -67,5 +67,6 @@ var appendSpoilt = []spoilt{
 }
 
 func TestListsAreWholeAndInOrderWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "append", 2, 9*time.Second, appendSpoilt)
 }

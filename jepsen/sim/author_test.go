@@ -21,6 +21,7 @@ func lastView(t *testing.T, h *history.History) *history.Op {
 }
 
 func TestNobodyIsTakenForSomebodyElseWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	said := func(h *history.History) string {
 		return h.Ops[slices.IndexFunc(h.Ops, func(o history.Op) bool { return o.Kind == history.Set && o.Outcome == history.OK })].CallID()
 	}

@@ -78,6 +78,7 @@ func leading(t *testing.T, r *sim.Run, but ...int) int {
 }
 
 func TestAKilledNodeIsSilentAndBeginsAnotherLifeOnWhatItHad(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		n := leading(t, r)
 		before, err := status(r, n)
@@ -101,6 +102,7 @@ func TestAKilledNodeIsSilentAndBeginsAnotherLifeOnWhatItHad(t *testing.T) {
 }
 
 func TestAPausedLeaderIsSilentAndGoesOnAsOneThatHeardNothing(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		n := leading(t, r)
 		before, err := status(r, n)
@@ -141,6 +143,7 @@ func TestAPausedLeaderIsSilentAndGoesOnAsOneThatHeardNothing(t *testing.T) {
 }
 
 func TestAPowerLossOfAllKeepsWhatWasAcknowledged(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		must(t, write(t, r, 10*time.Second), r.PowerOff(2, 0, 1))
 		for i := range 3 {
@@ -161,6 +164,7 @@ func TestAPowerLossOfAllKeepsWhatWasAcknowledged(t *testing.T) {
 }
 
 func TestALinkThatIsCutCountsWhatItHoldsAndMovesLeadership(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		n := leading(t, r)
 		before, _ := status(r, n)
@@ -187,6 +191,7 @@ func TestALinkThatIsCutCountsWhatItHoldsAndMovesLeadership(t *testing.T) {
 }
 
 func TestAClientThatIsFrozenReachesNobodyAndIsReachedByNobody(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, _ *nemesis.Hand) {
 		thaw := r.Freeze("writer")
 		if err := write(t, r, 5*time.Second); err == nil {
@@ -198,6 +203,7 @@ func TestAClientThatIsFrozenReachesNobodyAndIsReachedByNobody(t *testing.T) {
 }
 
 func TestANodeThatEndsItselfIsToldOnceOrNoted(t *testing.T) {
+	t.Parallel()
 	for name, f := range map[string]nemesis.DiskFault{"full": {Full: true}, "failing": {Error: true}, "cut short": {Short: true}} {
 		t.Run(name, func(t *testing.T) {
 			under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
@@ -231,6 +237,7 @@ func TestANodeThatEndsItselfIsToldOnceOrNoted(t *testing.T) {
 // What systemd would do is done: a node that a bad disk ended runs again, also when its end
 // comes seconds after the fault, and the end stands in the history as the doing of the fault.
 func TestANodeThatABadDiskEndedIsStartedAgainAndNobodyIsBlamed(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		kinds, err := nemesis.ByName("disk")
 		must(t, err)
@@ -267,6 +274,7 @@ func TestANodeThatABadDiskEndedIsStartedAgainAndNobodyIsBlamed(t *testing.T) {
 // A node may come back on a damaged log and find the damage later, also while the nemesis asks
 // it how it is. That is told by the fault, and whoever cannot be started is replaced.
 func TestWhatIsDamagedIsFoundSoonOrLateAndTheNodeIsReplaced(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{Compact: true}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		kinds, err := nemesis.ByName("corrupt")
 		must(t, err)
@@ -304,6 +312,7 @@ func (lowest) Uint64() uint64 { return 1 << 40 }
 // To say how it is a node reads the oldest entry of its log. If that is damaged it ends, and
 // with a process all goroutines end; whoever asked is none of them.
 func TestANodeThatEndsOverAQuestionDoesNotTakeTheAskerWithIt(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{Compact: true}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		n := (leading(t, r) + 1) % 3
 		for first := uint64(0); first < 2; time.Sleep(100 * time.Millisecond) { // its oldest entry is behind a snapshot
@@ -333,6 +342,7 @@ func TestANodeThatEndsOverAQuestionDoesNotTakeTheAskerWithIt(t *testing.T) {
 
 // A death that no fault explains condemns the run, though the node is started again.
 func TestANodeThatEndsWithoutAFaultIsNotedAndStartedAgain(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		end := h.Supervise(t.Context())
 		n := leading(t, r)
@@ -357,6 +367,7 @@ func TestANodeThatEndsWithoutAFaultIsNotedAndStartedAgain(t *testing.T) {
 }
 
 func TestASlowOrHungDiskHoldsTheLeaderUp(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		n := leading(t, r)
 		must(t, r.Disk(n, nemesis.DiskFault{Slow: 300 * time.Millisecond}))
@@ -374,6 +385,7 @@ func TestASlowOrHungDiskHoldsTheLeaderUp(t *testing.T) {
 }
 
 func TestEveryCorruptionIsDoneToADeadNodeOnly(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{Compact: true}, func(t *testing.T, r *sim.Run, _ *nemesis.Hand) {
 		for range 100 {
 			must(t, write(t, r, 10*time.Second))
@@ -397,6 +409,7 @@ func TestEveryCorruptionIsDoneToADeadNodeOnly(t *testing.T) {
 }
 
 func TestANodeJoinsAnotherLeavesAndAThirdRunsAnotherVersion(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, h *nemesis.Hand) {
 		added, err := r.Add("n4")
 		must(t, err, h.Mend(t.Context()))
@@ -425,6 +438,7 @@ func TestANodeJoinsAnotherLeavesAndAThirdRunsAnotherVersion(t *testing.T) {
 }
 
 func TestWhatVirtualTimeCannotDoIsRefused(t *testing.T) {
+	t.Parallel()
 	under(t, sim.Options{}, func(t *testing.T, r *sim.Run, _ *nemesis.Hand) {
 		must(t, r.Starve(0, 0), r.Failpoint(0, ""))
 		for name, err := range map[string]error{"starve": r.Starve(0, 0.1), "failpoint": r.Failpoint(0, "store-before:1:panic")} {

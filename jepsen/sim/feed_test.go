@@ -150,5 +150,6 @@ var feedSpoilt = []spoilt{
 }
 
 func TestWatchersAreToldExactlyWhatHappenedWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "feed", 2, 9*time.Second, feedSpoilt)
 }

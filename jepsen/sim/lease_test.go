@@ -119,12 +119,14 @@ var leaseSpoilt = []spoilt{
 }
 
 func TestLeasesHaveOneHolderWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "lease", 1, 30*time.Second, leaseSpoilt)
 }
 
 // The contrast that L8 is for: holders that are paused believe for too long, and those that
 // are not never do, although the leader dies.
 func TestTwoBelieveToHoldOneKeyOnlyWhereOneIsPaused(t *testing.T) {
+	t.Parallel()
 	figures := func(calm bool, seed uint64, lasts time.Duration) *check.HolderFigures {
 		var h *history.History
 		synctest.Test(t, func(t *testing.T) {

@@ -128,6 +128,7 @@ func lastOp(t *testing.T, h *history.History, is func(*history.Op) bool) *histor
 // A board where everything was deleted holds nothing at the end, and that it was read is seen
 // all the same.
 func TestAnEmptyBoardIsReadAtTheEndToo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		log := history.NewLog(history.Run{Workload: "register", Driver: "sim", Board: "faults", Seed: 1})
 		run := sim.Start(t, log, 3)

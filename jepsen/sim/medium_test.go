@@ -20,6 +20,7 @@ func lastShown(t *testing.T, h *history.History, kind history.Kind) *history.Op 
 }
 
 func TestNobodyOverwritesAFileUnseenWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "files", 2, 9*time.Second, []spoilt{
 		{"a view lost a byte", "E2", func(t *testing.T, h *history.History) {
 			op := lastShown(t, h, history.FileView)
@@ -42,6 +43,7 @@ func TestNobodyOverwritesAFileUnseenWhenTheLeaderDies(t *testing.T) {
 }
 
 func TestNothingSaidIsLostOrDoubledWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "transcript", 2, 9*time.Second, []spoilt{
 		{"a number is given twice", "U1", func(t *testing.T, h *history.History) {
 			said := lastOp(t, h, func(o *history.Op) bool { return o.Kind == history.Say && o.Outcome == history.OK })

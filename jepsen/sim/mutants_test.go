@@ -216,6 +216,7 @@ func validWork(t *testing.T) *history.History {
 // TestEveryCheckerCondemnsARunThatWasSpoiled takes one real run that is VALID and spoils
 // copies of it: what a bug would have written must be noticed by the checker named.
 func TestEveryCheckerCondemnsARunThatWasSpoiled(t *testing.T) {
+	t.Parallel()
 	h := validWork(t)
 	for _, m := range workMutants {
 		t.Run(m.name, func(t *testing.T) {

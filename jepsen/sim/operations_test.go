@@ -35,6 +35,7 @@ func spoilWork(t *testing.T, name string, seed uint64, spoils []spoilt) {
 }
 
 func TestOperationsLoseNothingWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	spoilWork(t, "operations", 1, []spoilt{
 		{"a node shows an older version at the end", "B1", func(t *testing.T, h *history.History) {
 			op := lastOp(t, h, func(o *history.Op) bool { return o.Kind == history.Append && o.Outcome == history.OK })
@@ -50,6 +51,7 @@ func TestOperationsLoseNothingWhenTheLeaderDies(t *testing.T) {
 }
 
 func TestAgentsGetTheirWorkDoneWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	spoilWork(t, "soak", 1, []spoilt{
 		{"a read is older than what its caller had been told", "H1", func(t *testing.T, h *history.History) {
 			lastOp(t, h, func(o *history.Op) bool { return o.Args.AtLeast > 0 && o.Outcome == history.OK }).Result.Rev = 1

@@ -25,6 +25,7 @@ func replay(t *testing.T, h *history.History) []check.Finding {
 // What is the same on every node may still be wrong: other commands than ran, or a rule that
 // depends on more than the log. Only running the log again shows it.
 func TestALogThatIsRunAgainComesToTheSameAnswersAndStates(t *testing.T) {
+	t.Parallel()
 	var h *history.History
 	synctest.Test(t, func(t *testing.T) { h = runLoad(t, load(t, "register"), 1, 10*time.Second) })
 	if h = reread(t, h); len(replay(t, h)) > 0 {

@@ -80,5 +80,6 @@ var retrySpoilt = []spoilt{
 }
 
 func TestRepeatedCommandsTakeEffectOnceAndGetOneAnswerWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "retry", 2, 9*time.Second, retrySpoilt)
 }

@@ -55,5 +55,6 @@ var staleSpoilt = []spoilt{
 }
 
 func TestNobodyIsShownThePastAsThePresentWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "stale-reads", 2, 9*time.Second, staleSpoilt)
 }

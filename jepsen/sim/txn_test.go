@@ -85,5 +85,6 @@ var txnSpoilt = []spoilt{
 }
 
 func TestTransactionsAreSerializableWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	testLoad(t, "txn", 2, 9*time.Second, txnSpoilt)
 }

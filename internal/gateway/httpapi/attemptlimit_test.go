@@ -9,6 +9,7 @@ import (
 )
 
 func TestAClaimsMaxAttemptsParksTheItem(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		const limited = `{"next":"claims/*","max_attempts":1,"ttl_ms":1000}`
 		c.call(200, "POST /items", threeItems)
@@ -26,6 +27,7 @@ func TestAClaimsMaxAttemptsParksTheItem(t *testing.T) {
 }
 
 func TestMaxAttemptsIsRefusedAtFeatureLevel2(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
 		c.call(409, "POST /claims", `{"key":"claims/a","max_attempts":1,"wait_ms":1000}`).want(`{"code":"not_active"}`)
 		a := c.call(200, "POST /claims", `{"key":"claims/a"}`)
@@ -34,6 +36,7 @@ func TestMaxAttemptsIsRefusedAtFeatureLevel2(t *testing.T) {
 }
 
 func TestGeneration0BesideALeaseHandleMeansTheHandlesGeneration(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(200, "POST /items", threeItems)
 		query := "?generation=0&lease=" + c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
@@ -44,6 +47,7 @@ func TestGeneration0BesideALeaseHandleMeansTheHandlesGeneration(t *testing.T) {
 }
 
 func TestAGivenZeroIsNotTakenForAnAbsentCondition(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(200, "POST /items", threeItems)
 		c.call(400, "POST /txn", `{"ops":[{"delete":{"key":"claims/b","if_version":0}}]}`)

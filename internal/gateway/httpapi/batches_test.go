@@ -33,6 +33,7 @@ func (r *reply) endings(ways ...string) string {
 const completed = `"complete":{"result":1}`
 
 func TestABatchHasAnOutcomeForEachItem(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(409, "POST /claims/batch", `{"next":"claims/*","count":3}`).want(`{"outcome":"timeout"}`)
 		c.postNumbered(0, 9)
@@ -58,6 +59,7 @@ func TestABatchHasAnOutcomeForEachItem(t *testing.T) {
 }
 
 func TestARetryOfABatchGetsTheLeasesThatStillLive(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		const body, key = `{"next":"claims/*","count":3,"ttl_ms":60000}`, "Idempotency-Key: b"
 		c.postNumbered(0, 5)
@@ -73,6 +75,7 @@ func TestARetryOfABatchGetsTheLeasesThatStillLive(t *testing.T) {
 }
 
 func TestABatchWaitsOnlyForItsFirstItem(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		const body, key = `{"next":"claims/*","count":4,"wait_ms":30000}`, "Idempotency-Key: w"
 		c.call(409, "POST /claims/batch", body).want(`{"outcome":"timeout"}`)
@@ -89,6 +92,7 @@ func TestABatchWaitsOnlyForItsFirstItem(t *testing.T) {
 }
 
 func TestARetriedItemComesAloneAlsoAfterAWait(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		const body = `{"next":"claims/*","count":4,"wait_ms":30000,"retries_alone":true}`
 		const failed = `"fail":{"retry_after_ms":5000}`
@@ -101,6 +105,7 @@ func TestARetriedItemComesAloneAlsoAfterAWait(t *testing.T) {
 }
 
 func TestAFinishClaimsARetriedItemAloneOnRequest(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		const failed = `"fail":{"retry_after_ms":1000}`
 		c.postNumbered(0, 4)
@@ -114,6 +119,7 @@ func TestAFinishClaimsARetriedItemAloneOnRequest(t *testing.T) {
 }
 
 func TestARetriedItemStaysAloneWhenAFinishTakesSeveralCommits(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{2, 3} {
 		runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }}, func(_ *testing.T, c *session) {
 			c.postNumbered(0, 2)
@@ -127,6 +133,7 @@ func TestARetriedItemStaysAloneWhenAFinishTakesSeveralCommits(t *testing.T) {
 }
 
 func TestOneCallRenewsABatch(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 3)
 		batch := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":3,"ttl_ms":30000}`)
@@ -143,6 +150,7 @@ func TestOneCallRenewsABatch(t *testing.T) {
 }
 
 func TestTheLargestBatchAndBadOnes(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 256)
 		c.postNumbered(256, 512)
@@ -174,6 +182,7 @@ func TestTheLargestBatchAndBadOnes(t *testing.T) {
 }
 
 func TestABatchGoesOneByOneBelowFeatureLevel3(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 3)
 		batch := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":2}`)

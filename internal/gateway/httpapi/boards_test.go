@@ -8,6 +8,7 @@ import (
 )
 
 func TestABoardLivesFromCreationToDeletion(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		c.call(400, "POST /v1/boards", `{"board":"apollo","without":["nothing"]}`)
 		c.call(200, "POST /v1/boards", `{"board":"apollo","max_files":7,"without":["phases"],"namespaces":[{"pattern":"log/*","mode":"append"}]}`)
@@ -36,6 +37,7 @@ func TestABoardLivesFromCreationToDeletion(t *testing.T) {
 }
 
 func TestTwoChangesOfOneVersionOfTheSettingsConflict(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		read := c.call(200, "GET /settings", "").body
 		adding := func(pattern string) string {
@@ -49,6 +51,7 @@ func TestTwoChangesOfOneVersionOfTheSettingsConflict(t *testing.T) {
 }
 
 func TestMembersStartAndEnd(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /members/start", `{"poll":true}`, "Raftboard-Agent: ann")
 		c.call(200, "POST /members/end", `{"name":"ann"}`)

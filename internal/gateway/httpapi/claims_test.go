@@ -59,6 +59,7 @@ func (c *session) postItemLater(d time.Duration) (wait func()) {
 }
 
 func TestAGrantCarriesWhatTheWorkNeeds(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-As: ann")
 		c.call(200, "POST /items", `{"items":[`+itemA+`,{"key":"claims/b","value":{"n": 1.10},"needs":["claims/a"]}]}`)
@@ -88,6 +89,7 @@ func TestAGrantCarriesWhatTheWorkNeeds(t *testing.T) {
 }
 
 func TestScriptsOfOnePrincipalNeverBothWin(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		for round := range 3 { // the losers' loops are used again
 			for _, key := range []string{"claims/first", fmt.Sprint("claims/", round)} {
@@ -113,6 +115,7 @@ func TestScriptsOfOnePrincipalNeverBothWin(t *testing.T) {
 }
 
 func TestARetriedClaimSucceedsOnlyWhileItsLeaseLives(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		c.call(409, "POST /claims", claimNext, "Idempotency-Key: early")
 		c.call(200, "POST /items", `{"items":[`+itemA+`,{"key":"claims/b","value":2}]}`)
@@ -141,6 +144,7 @@ func TestARetriedClaimSucceedsOnlyWhileItsLeaseLives(t *testing.T) {
 }
 
 func TestSeveralKeysAreClaimedAllOrNone(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const both = `{"keys":["claims/a","claims/b"],"wait_ms":30000}`
 		c.call(200, "POST /claims", `{"key":"claims/b","ttl_ms":15000}`)
@@ -155,6 +159,7 @@ func TestSeveralKeysAreClaimedAllOrNone(t *testing.T) {
 }
 
 func TestPollingAnEmptyQueueLeavesNoTrace(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		rev := c.call(409, "POST /claims", claimNext).text("rev")
 		for i := range 10 {
@@ -165,6 +170,7 @@ func TestPollingAnEmptyQueueLeavesNoTrace(t *testing.T) {
 }
 
 func TestACallerThatHangsUpLeavesTheLine(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		for _, caller := range [][2]string{{"", ""}, {"k", ""}, {"", "ann"}, {"k", "ann"}} {
 			c.joinLine(caller[0], caller[1])()
@@ -177,6 +183,7 @@ func TestACallerThatHangsUpLeavesTheLine(t *testing.T) {
 }
 
 func TestAWaitingClaimGoesOnAtAnotherNode(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]func(c *session, hangUp func()){
 		"killed":         func(c *session, _ func()) { c.Kill(c.node) },
 		"drained":        func(c *session, _ func()) { _ = c.Stop(c.node) },
@@ -199,6 +206,7 @@ func TestAWaitingClaimGoesOnAtAnotherNode(t *testing.T) {
 }
 
 func TestAGrantToADeadNodesCallerLapses(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		dying, leader := c.at(c.Follower()), c.at(c.Leader())
 		dying.joinLine("", "ann")
@@ -209,6 +217,7 @@ func TestAGrantToADeadNodesCallerLapses(t *testing.T) {
 }
 
 func TestADrainingNodeSendsAWaiterElsewhere(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		draining, leader := c.at(c.Follower()), c.at(c.Leader())
 		var stopping sync.WaitGroup
@@ -222,6 +231,7 @@ func TestADrainingNodeSendsAWaiterElsewhere(t *testing.T) {
 }
 
 func TestALeaseRouteChecksTheIncarnationHeader(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		got := c.call(200, "POST /claims", `{"key":"claims/a"}`)
 		c.call(410, got.leaseRoute("release"), "", "Raftboard-Incarnation: b-0000000000000000")
@@ -230,6 +240,7 @@ func TestALeaseRouteChecksTheIncarnationHeader(t *testing.T) {
 }
 
 func TestAClaimPassesTheLowestRateLimit(t *testing.T) {
+	t.Parallel()
 	runAtOneCallASecond(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /claims", `{"keys":["claims/a","claims/b","claims/c"],"wait_ms":1000}`)
 		c.call(429, "POST /claims", claimWaiting)
@@ -238,6 +249,7 @@ func TestAClaimPassesTheLowestRateLimit(t *testing.T) {
 }
 
 func TestClaimsWorkAtFeatureLevel1(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
 		c.call(409, "POST /claims", `{"next":"claims/*","wait_ms":1}`).want(`{"outcome":"timeout"}`)
 		b := c.Dial("poster").Board("default")
@@ -257,6 +269,7 @@ func TestClaimsWorkAtFeatureLevel1(t *testing.T) {
 }
 
 func TestALoopRenewsAndReleasesItsLeases(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-As: ann")
 		id := c.call(200, "POST /loops", `{"nonce":"scout","label":"x"}`).text("loop")
@@ -283,6 +296,7 @@ func TestALoopRenewsAndReleasesItsLeases(t *testing.T) {
 }
 
 func TestAHandleOfADeletedBoardIsRefused(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		old := c.call(200, "POST /claims", `{"key":"claims/a"}`)
 		if _, err := c.Dial("boss").DeleteBoard(t.Context(), "default"); err != nil {
@@ -295,6 +309,7 @@ func TestAHandleOfADeletedBoardIsRefused(t *testing.T) {
 }
 
 func TestMalformedClaimsAndItemsNameTheField(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		for _, bad := range [][3]string{
 			{"/claims", `{}`, "key"},

@@ -10,6 +10,7 @@ import (
 )
 
 func TestTheHookGivesEachNoticeOnceAndRenewsLeases(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *session) {
 		const route = "POST /hooks/claude-code"
 		c.call(400, route, `{"hook_event_name":"Stop"}`)
@@ -39,6 +40,7 @@ func TestTheHookGivesEachNoticeOnceAndRenewsLeases(t *testing.T) {
 }
 
 func TestTheHookRefusesEditsOfLockedFilesAndTellsOfALostLease(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *session) {
 		const route = "POST /hooks/claude-code"
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")

@@ -15,6 +15,7 @@ func (r *reply) completeNextRoute() string {
 }
 
 func TestACompletionClaimsTheNextItem(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		const body, key = `{"result":1,"next":"claims/*","ttl_ms":60000}`, "Idempotency-Key: a"
 		c.call(200, "POST /items", threeItems)
@@ -35,6 +36,7 @@ func TestACompletionClaimsTheNextItem(t *testing.T) {
 }
 
 func TestACompletionStandsWithoutItsClaimAtFeatureLevel1(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(_ *testing.T, c *session) {
 		a := c.call(200, "POST /claims", `{"key":"claims/a"}`)
 		for range 2 {

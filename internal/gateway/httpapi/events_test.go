@@ -60,6 +60,7 @@ func (s *streamReader) next(want string) *reply {
 }
 
 func TestPagesOfEventsHaveNoGapsOrRepeats(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		start := c.call(200, "GET /events", "").want(`{"events":[],"rev":0}`).text("cursor")
 		for range 2 {
@@ -79,6 +80,7 @@ func TestPagesOfEventsHaveNoGapsOrRepeats(t *testing.T) {
 }
 
 func TestAStreamResumesInsideARevisionOnAnotherNode(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		const path = "/events?pattern=facts/*&values&from_rev=1"
 		first := c.at(c.Follower())
@@ -103,6 +105,7 @@ func TestAStreamResumesInsideARevisionOnAnotherNode(t *testing.T) {
 }
 
 func TestAQuietStreamAdvancesAndEndsWithItsBoard(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.createSharedBoard()
 		c.call(200, "PUT "+sharedBoard+"/keys/a", "1")
@@ -122,6 +125,7 @@ func TestAQuietStreamAdvancesAndEndsWithItsBoard(t *testing.T) {
 }
 
 func TestAnUnreadStreamIsCutAndPagesAreBounded(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const items, size = 80, 60_000
 		unread := c.open("GET /events?values", "", acceptStream)
@@ -139,6 +143,7 @@ func TestAnUnreadStreamIsCutAndPagesAreBounded(t *testing.T) {
 }
 
 func TestLongPollsEndWithAChangeOrATimeout(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		rev := c.call(200, "PUT /keys/draft", "1").text("rev")
 		var polls sync.WaitGroup
@@ -171,6 +176,7 @@ func TestLongPollsEndWithAChangeOrATimeout(t *testing.T) {
 }
 
 func TestAStartThatTheBoardDoesNotHaveIsRefused(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		for i := range 5 {
 			c.call(200, fmt.Sprint("PUT /keys/draft?if_version=", i), "1")

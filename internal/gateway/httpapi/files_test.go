@@ -3,6 +3,7 @@ package httpapi_test
 import "testing"
 
 func TestTwoAgentsEditAFileWithoutALostUpdate(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		const create = `{"command":"create","path":"/shared_memory/a.md","file_text":"one\ntwo\n"}`
@@ -29,6 +30,7 @@ func TestTwoAgentsEditAFileWithoutALostUpdate(t *testing.T) {
 }
 
 func TestAnEarlierVersionOfAFileIsReadButDoesNotCountAsSeen(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		const create = `{"command":"create","path":"/shared_memory/a.md","file_text":"one\ntwo\n"}`
@@ -44,6 +46,7 @@ func TestAnEarlierVersionOfAFileIsReadButDoesNotCountAsSeen(t *testing.T) {
 }
 
 func TestAViewShowsOnlyWhatOthersWrote(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /append/facts/a?text", "the port is 8972", "Raftboard-Agent: ann")
 		c.call(200, "GET /view?pattern=facts/*&nonce=abcdefgh", "", "Raftboard-Agent: bob").want(`{"text":"~8972"}`).want(`{"text":"~abcdefgh"}`)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestAMessageRepeatsUntilItIsMarkedAsRead(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-As: bob")
 		for range 2 {
@@ -26,6 +27,7 @@ func TestAMessageRepeatsUntilItIsMarkedAsRead(t *testing.T) {
 }
 
 func TestAPersonsReplyEndsTheWaitForItAcrossAnElection(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		leader := c.Leader()
 		ann, person := c.at(c.Follower()).with("Raftboard-Agent: ann"), c.at(c.Follower()).with("Raftboard-As: pat")
@@ -55,6 +57,7 @@ func TestAPersonsReplyEndsTheWaitForItAcrossAnElection(t *testing.T) {
 }
 
 func TestADrainingNodeSendsAReaderOfTheInboxElsewhere(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		draining := c.at(c.Follower())
 		var stopping sync.WaitGroup
@@ -65,6 +68,7 @@ func TestADrainingNodeSendsAReaderOfTheInboxElsewhere(t *testing.T) {
 }
 
 func TestNewsIsFreshOnceAndFollowsAnAgentToItsNextLoop(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")
 		ann.call(200, "GET /news", "").want(`{"fresh":false,"lost":[]}`)

@@ -52,6 +52,7 @@ func (c *session) cancelItem(key string) {
 }
 
 func TestASearchShowsPreviewsOnlyWhenAsked(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":"`+strings.Repeat("x", 300)+`"},{"key":"claims/b","value":2},{"key":"claims/c","value":3}]}`)
 		c.attempt("claims/a", "complete", `{"result":"fine"}`)
@@ -70,6 +71,7 @@ func TestASearchShowsPreviewsOnlyWhenAsked(t *testing.T) {
 }
 
 func TestFailuresAreGroupedAndASearchListsOneGroup(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /failures", "").want(`{"total":0,"groups":[]}`)
 		c.postItems(numberedItems("claims/p", 10)...)
@@ -101,6 +103,7 @@ func TestFailuresAreGroupedAndASearchListsOneGroup(t *testing.T) {
 }
 
 func TestAGraphShowsBothDirectionsAndCountsWhatItLeavesOut(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.postItems(&boardpb.Item{Key: "claims/a"}, &boardpb.Item{Key: "claims/b"},
 			&boardpb.Item{Key: "claims/mid", Needs: []string{"claims/a", "claims/b"}},
@@ -126,6 +129,7 @@ func TestAGraphShowsBothDirectionsAndCountsWhatItLeavesOut(t *testing.T) {
 }
 
 func TestWorkersAreListedWithRatesAndLastErrors(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-As: ann"), c.with("Raftboard-As: bob")
 		c.postItems(numberedItems("claims/p", 8)...)
@@ -161,6 +165,7 @@ func TestWorkersAreListedWithRatesAndLastErrors(t *testing.T) {
 
 // Each second one random thing happens to one of a few keys, and the real counts are noted.
 func TestActivityGivesBackTheCountsOfEachEarlierSecond(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const steps = 250
 		board, random := c.Dial("lead").Board("default"), rand.New(rand.NewPCG(1, 2))
@@ -231,6 +236,7 @@ func TestActivityGivesBackTheCountsOfEachEarlierSecond(t *testing.T) {
 }
 
 func TestActivityBeginsWhereTheEventsDo(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /activity?points=1", "").want(`{"truncated":false}`)
 		c.postItems(numberedItems("claims/p", 3)...)
@@ -247,6 +253,7 @@ func TestActivityBeginsWhereTheEventsDo(t *testing.T) {
 }
 
 func TestTheTimeLeftFollowsTheRateAndTheRules(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		wantSeconds := func(pattern string, least, most int, members string) {
 			t.Helper()
@@ -281,6 +288,7 @@ func TestTheTimeLeftFollowsTheRateAndTheRules(t *testing.T) {
 }
 
 func TestTheReadsThatExplainAQueueWorkAtLevel1(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
 		c.call(200, "PUT /keys/claims/a", "1")
 		c.call(200, "PUT /keys/claims/b", "2")

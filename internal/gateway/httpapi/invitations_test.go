@@ -121,6 +121,7 @@ func (n *securedNode) wantSecret(i invite.Invitation, answers ...*reply) {
 }
 
 func TestALoginStringHasItsScopeAndIsShownOnce(t *testing.T) {
+	t.Parallel()
 	runSecured(t, func(t *testing.T, n *securedNode) {
 		const ann = `{"principal":"ann","roles":["observer"],"boards":["default"],"keys":["facts/*"],"ttl_ms":60000}`
 		made := n.operator.call(200, "POST /v1/invitations", ann, "Idempotency-Key: ann").
@@ -146,6 +147,7 @@ func TestALoginStringHasItsScopeAndIsShownOnce(t *testing.T) {
 }
 
 func TestAJoinStringIsListedAndRevokedAndOpensNoRoute(t *testing.T) {
+	t.Parallel()
 	runFounded(t, func(_ *testing.T, n *securedNode) {
 		n.operator.call(200, "GET /v1/boards", "") // waits for the first leader
 		n.operator.call(200, "GET /v1/cluster", "").want(`{"admits_nodes":true}`)
@@ -162,6 +164,7 @@ func TestAJoinStringIsListedAndRevokedAndOpensNoRoute(t *testing.T) {
 }
 
 func TestOnlyAnOperatorWithoutAScopeInvites(t *testing.T) {
+	t.Parallel()
 	runFounded(t, func(_ *testing.T, n *securedNode) {
 		holders := map[string]int{
 			`"roles":["worker","orchestrator","supervisor","backup"]`: 403,
@@ -180,6 +183,7 @@ func TestOnlyAnOperatorWithoutAScopeInvites(t *testing.T) {
 }
 
 func TestARefusedInvitationLeavesNoCredential(t *testing.T) {
+	t.Parallel()
 	runSecured(t, func(_ *testing.T, n *securedNode) {
 		for body, field := range map[string]string{
 			`{}`:                               "principal",
@@ -208,6 +212,7 @@ func TestARefusedInvitationLeavesNoCredential(t *testing.T) {
 }
 
 func TestAnybodyCanFetchTheAuthorityButNotItsKey(t *testing.T) {
+	t.Parallel()
 	fetch := func(c *session) (int, []byte) {
 		resp, err := c.HTTP.Get(c.URL(0) + "/ca.crt")
 		must(c.t, err)

@@ -24,6 +24,7 @@ func (c *session) createSharedBoard() {
 }
 
 func TestValuesPassByteForByte(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-As: ann")
 		for i, value := range []string{`null`, `""`, `{}`, `1.10`, `12345678901234567890123`, " {\"b\": 1,\r\n\t\"a\":\"<\\u00e9é&>\"}\n"} {
@@ -53,6 +54,7 @@ func TestValuesPassByteForByte(t *testing.T) {
 }
 
 func TestConditionsDecideWhetherAWriteHappens(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-As: ann")
 		const key = " /keys/results/ann/a"
@@ -89,6 +91,7 @@ func TestConditionsDecideWhetherAWriteHappens(t *testing.T) {
 }
 
 func TestAnInvalidationIsNotHiddenBehindA304(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		tag := c.call(200, "PUT /keys/draft", "1", "Raftboard-As: ann").Header.Get("ETag")
 		if _, err := c.Dial("ann").Board("").Invalidate(t.Context(), "draft", "typo"); err != nil {
@@ -100,6 +103,7 @@ func TestAnInvalidationIsNotHiddenBehindA304(t *testing.T) {
 }
 
 func TestTagsAndCursorsOfAReplacedBoardAreRefused(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		fill := func() *reply {
 			c.createSharedBoard()
@@ -120,6 +124,7 @@ func TestTagsAndCursorsOfAReplacedBoardAreRefused(t *testing.T) {
 }
 
 func TestPagesOfAPrefixShowOneRevision(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		for _, query := range []string{"limit=1", "limit=2&values", "limit=1&values&stale"} {
 			c.createSharedBoard()
@@ -159,6 +164,7 @@ func (r *reply) column(array, member string) (texts []string) {
 }
 
 func TestARetryOnAnotherNodeGetsTheFirstAnswer(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-Agent: ann")
 		for i, request := range [][2]string{
@@ -181,6 +187,7 @@ func TestARetryOnAnotherNodeGetsTheFirstAnswer(t *testing.T) {
 }
 
 func TestATxnAppliesAllOrNothing(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const ops = `"ops":[{"append":{"key":"facts/a","value":null}},{"set":{"key":"draft","value":[1, 2.0],"if_version":0}}]}`
 		c.call(409, "POST /txn", `{"guards":[{"exists":"draft"}],`+ops).want(`{"failed_guard":0}`)
@@ -192,6 +199,7 @@ func TestATxnAppliesAllOrNothing(t *testing.T) {
 }
 
 func TestWritesUnderALeaseEndWithIt(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-As: ann")
 		handle := c.call(200, "POST /txn", `{"ops":[{"claim":{"key":"claims/a"}}]}`, "Raftboard-Agent: ann").text("results.0.lease")
@@ -210,6 +218,7 @@ func TestWritesUnderALeaseEndWithIt(t *testing.T) {
 }
 
 func TestOnlyStaleReadsAnswerWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		c = c.at(c.Follower()).with("Raftboard-Agent: ann")
 		rev := c.call(200, "PUT /keys/draft", "1").text("rev")
@@ -225,6 +234,7 @@ func TestOnlyStaleReadsAnswerWithoutAMajority(t *testing.T) {
 }
 
 func TestAWriteRefusesAConditionThatItCannotCheck(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.createSharedBoard()
 		c.call(400, "POST /append/facts/a", "1", "If-Match: 9").want(`{"field":"If-Match"}`)
@@ -235,6 +245,7 @@ func TestAWriteRefusesAConditionThatItCannotCheck(t *testing.T) {
 }
 
 func TestRefusalsSpeakOfWhatTheRequestSent(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /phases", `{"phases":[{"id":"p"}]}`)
 		c.call(400, "POST /phases/p/lock", `{"ttl_ms":0}`, "Raftboard-Agent: ann").want(`{"field":"ttl_ms","message":"~ttl_ms"}`)
@@ -243,6 +254,7 @@ func TestRefusalsSpeakOfWhatTheRequestSent(t *testing.T) {
 }
 
 func TestAPrefixMayBeAKeyWithNoRoomBelowIt(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.createSharedBoard()
 		for _, key := range []string{"a/b/c/d/e/f/g/h", strings.Repeat(strings.Repeat("k", 50)+"/", 5) + "k"} {
@@ -253,6 +265,7 @@ func TestAPrefixMayBeAKeyWithNoRoomBelowIt(t *testing.T) {
 }
 
 func TestAnAbsentKeyNamesTheRevisionToWaitFrom(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		rev := c.call(200, "POST /append/facts/a", "1").text("rev")
 		c.call(404, "GET /keys/draft", "").wantHeader("Raftboard-Rev", rev)

@@ -22,6 +22,7 @@ func (r *reply) lockRoute(action string) string {
 }
 
 func TestAHandleRenewsAndReleasesAWholeGrantAtAnyNode(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		got := c.call(200, "POST /locks", `{"paths":["./src/","my notes/ü 100%.md"],"ttl_ms":20000}`).
 			want(`{"locks":[{"path":"src","ttl_ms":20000},{"path":"my notes/ü 100%.md"}]}`)
@@ -47,6 +48,7 @@ func TestAHandleRenewsAndReleasesAWholeGrantAtAnyNode(t *testing.T) {
 }
 
 func TestAHandleNamesOnlyItsOwnPathsOfAnAgentsLoop(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")
 		first := ann.call(200, "POST /locks", `{"paths":["a","b"]}`)
@@ -70,6 +72,7 @@ func TestAHandleNamesOnlyItsOwnPathsOfAnAgentsLoop(t *testing.T) {
 }
 
 func TestALockForAnItemEndsWithItsLease(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /items", itemA)
 		item := c.call(200, "POST /claims", `{"key":"claims/a","ttl_ms":300000}`)
@@ -91,6 +94,7 @@ func TestALockForAnItemEndsWithItsLease(t *testing.T) {
 }
 
 func TestOnlyForceEndsTheLockOfAnotherAndItsHolderIsTold(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")
 		lost := ann.call(200, "POST /locks", `{"paths":["a b","src"]}`)
@@ -109,6 +113,7 @@ func TestOnlyForceEndsTheLockOfAnotherAndItsHolderIsTold(t *testing.T) {
 }
 
 func TestARetriedLockSucceedsOnlyWhileItLives(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		got := c.call(200, "POST /locks", lockSrc, "Idempotency-Key: k")
 		time.Sleep(50 * time.Second)
@@ -124,6 +129,7 @@ func TestARetriedLockSucceedsOnlyWhileItLives(t *testing.T) {
 }
 
 func TestACallerThatHangsUpLeavesNoLock(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		held := c.call(200, "POST /locks", lockSrc)
 		for _, caller := range [][2]string{{"", ""}, {"k", ""}, {"", "ann"}, {"k", "ann"}} {
@@ -139,6 +145,7 @@ func TestACallerThatHangsUpLeavesNoLock(t *testing.T) {
 }
 
 func TestAWaitingLockGoesOnAtAnotherNode(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]func(*session){
 		"killed":         func(c *session) { c.Kill(c.node) },
 		"still attached": func(*session) {},
@@ -161,6 +168,7 @@ func TestAWaitingLockGoesOnAtAnotherNode(t *testing.T) {
 }
 
 func TestAWaitThatWouldBeADeadlockIsRefused(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		ann.call(200, "POST /locks", lockSrc)
@@ -171,6 +179,7 @@ func TestAWaitThatWouldBeADeadlockIsRefused(t *testing.T) {
 }
 
 func TestTheLargestGrantFitsAHandle(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		paths := make([]string, 256)
 		for i := range paths {
@@ -186,6 +195,7 @@ func TestTheLargestGrantFitsAHandle(t *testing.T) {
 }
 
 func TestMalformedLocksNameTheField(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		lock, item := c.call(200, "POST /locks", lockSrc).text("lock"), c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
 		for _, bad := range [][3]string{
@@ -210,6 +220,7 @@ func TestMalformedLocksNameTheField(t *testing.T) {
 }
 
 func TestBelowLevel3TheTeamsWritesAreRefusedAndItsReadsWork(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(t *testing.T, c *session) {
 		c.call(409, "POST /locks", lockWaiting).want(`{"code":"not_active"}`)
 		c.call(409, "POST /inbox", `{"to":"bob","text":"hello"}`).want(`{"code":"not_active"}`)
@@ -220,6 +231,7 @@ func TestBelowLevel3TheTeamsWritesAreRefusedAndItsReadsWork(t *testing.T) {
 }
 
 func TestAGrantWarnsOfPathsThatProtectNothing(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /locks", `{"paths":["src","docs/*.md","/home/ann/a.go"]}`).want(`{"warnings":["~no wildcards","~is absolute"]}`)
 	})

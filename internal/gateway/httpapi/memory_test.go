@@ -6,6 +6,7 @@ import (
 )
 
 func TestTheMemoryBudgetIsSetAndItsUseIsShownOverHTTP(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(400, "PUT /v1/cluster/memory-budget", `{"budget_bytes":"much"}`)
 		c.call(200, "PUT /v1/cluster/memory-budget", `{"budget_bytes":"1MiB"}`)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestAnAddedNamespaceReplacesTheDefaultForNestedKeysUnlessThatStrandsKeys(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		adding := func(namespace string) string {
 			return strings.Replace(c.call(200, "GET /settings", "").body, `"namespaces":[`, `"namespaces":[`+namespace+",", 1)

@@ -13,6 +13,7 @@ import (
 )
 
 func TestARefusalNamesItsNextStepAndARoute(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")
 		c.call(200, "PUT /keys/objective", "1")
@@ -32,6 +33,7 @@ func TestARefusalNamesItsNextStepAndARoute(t *testing.T) {
 }
 
 func TestALapsedLeaseSaysHowLongTheGraceKeepsIt(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(_ *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		ann.call(200, "POST /claims", `{"key":"claims/a","ttl_ms":1000}`)
@@ -46,6 +48,7 @@ func TestALapsedLeaseSaysHowLongTheGraceKeepsIt(t *testing.T) {
 }
 
 func TestAWaitResumesFromWhatItsLoopWasShown(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		bob, b := c.with("Raftboard-Agent: bob"), c.Dial("ann").Board("default")
 		bob.call(200, "POST /append/facts/old", "1")
@@ -76,6 +79,7 @@ func TestAWaitResumesFromWhatItsLoopWasShown(t *testing.T) {
 }
 
 func TestTheRouteOfEveryActionExists(t *testing.T) {
+	t.Parallel()
 	named := regexp.MustCompile(`(GET|PUT|POST|DELETE) (/[^ ?\[]*)`)
 	parameter := regexp.MustCompile(`\{\w+\}|\$\d|\bID\b`)
 	run(t, func(t *testing.T, c *session) {
@@ -99,6 +103,7 @@ func TestTheRouteOfEveryActionExists(t *testing.T) {
 }
 
 func TestAViewNamesRoutesInItsFooterAndNowhereElse(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const foreign = "é (1 not shown: see raftboard list, get, history)"
 		for i := range 30 {

@@ -14,6 +14,7 @@ const twoPhases = `{"phases":[{"id":"research","name":"Research","expected_data"
 	{"id":"report","dependencies":["research"]}]}`
 
 func TestAPhaseLockFollowsItsAgentAcrossNodes(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		c.call(200, "POST /phases", twoPhases)
@@ -39,6 +40,7 @@ func TestAPhaseLockFollowsItsAgentAcrossNodes(t *testing.T) {
 }
 
 func TestAPhaseLockOutlastsTheTTLOfItsLoop(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /phases", twoPhases)
 		loop := c.call(200, "POST /loops", `{"ttl_ms":5000}`).text("loop")
@@ -49,6 +51,7 @@ func TestAPhaseLockOutlastsTheTTLOfItsLoop(t *testing.T) {
 }
 
 func TestAPhaseReadWaitsForItsCompletion(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")
 		c.call(200, "POST /phases", twoPhases)
@@ -68,6 +71,7 @@ func TestAPhaseReadWaitsForItsCompletion(t *testing.T) {
 }
 
 func TestOnlyStatedInputsMakeAPhaseFresh(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-Agent: ann")
 		c.call(200, "POST /executions", `{"id":"first"}`)
@@ -90,6 +94,7 @@ func TestOnlyStatedInputsMakeAPhaseFresh(t *testing.T) {
 }
 
 func TestAPhaseConflictIsEscalatedAndSettled(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /phases", twoPhases)
 		c.call(400, "POST /phases/research/write", `{"patch":{"a":1}}`).want(`{"field":"version_read"}`)
@@ -107,6 +112,7 @@ func TestAPhaseConflictIsEscalatedAndSettled(t *testing.T) {
 }
 
 func TestALeaseHandleFencesAPhaseWrite(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /phases", twoPhases)
 		handle := c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
@@ -117,6 +123,7 @@ func TestALeaseHandleFencesAPhaseWrite(t *testing.T) {
 }
 
 func TestALargePhaseExportIsRefusedAndCanBeReadInPages(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "PUT /settings", `{"settings_version":0,"max_value_bytes":1000000}`)
 		b := c.Dial("ann").Board("default")

@@ -8,6 +8,7 @@ import (
 )
 
 func TestItemsArePostedUnderALeaseOnlyWhileItIsHeld(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		lease := c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
 		const children = `{"items":[{"key":"claims/a","value":1,"priority":0},{"key":"claims/b","value":2,"needs":["claims/a"]}]}`
@@ -20,6 +21,7 @@ func TestItemsArePostedUnderALeaseOnlyWhileItIsHeld(t *testing.T) {
 }
 
 func TestOnlyAPlainItemIsPostedUnderALeaseAtFeatureLevel2(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
 		lease := c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
 		c.call(200, "POST /items?lease="+lease, `{"key":"claims/a","value":1}`).want(`{"posted":1}`)

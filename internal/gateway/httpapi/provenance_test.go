@@ -7,6 +7,7 @@ import (
 )
 
 func TestAWrongFindingIsTracedToItsReaders(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		first := c.call(200, "POST /append/facts/a", "1").text("rev")
 		c.call(200, "POST /append/facts/b?cite=facts/a@1", "2")

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAQueueFromPostToPurge(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const items = `"items":[` + itemA + `,{"key":"claims/urgent","value":2,"priority":0},
 			{"key":"claims/later","value":3,"delay_ms":60000},{"key":"claims/last","value":4,"needs":["claims/a"]}]`
@@ -42,6 +43,7 @@ func TestAQueueFromPostToPurge(t *testing.T) {
 }
 
 func TestAListInPartsKeepsItsPrerequisites(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /items", `{"key":"claims/a","value":1,"expected_dependents":1,"skip_existing":true,"backlog":{"id":"x","total":2}}`)
 		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "{}")
@@ -50,6 +52,7 @@ func TestAListInPartsKeepsItsPrerequisites(t *testing.T) {
 }
 
 func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const two = `{"pattern":"claims/*","holder":"ann","expect":2}`
 		ann := c.with("Raftboard-As: ann")
@@ -67,6 +70,7 @@ func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
 }
 
 func TestARetryFinishesAnInterruptedBulkRelease(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Limits.CallsPerSecond = 1 }}, func(t *testing.T, c *session) {
 		const all = `{"pattern":"claims/*","expect":6}`
 		c.call(200, "POST /claims", `{"keys":["claims/a","claims/b","claims/c","claims/d","claims/e","claims/f"]}`, "Raftboard-As: ann")
@@ -87,6 +91,7 @@ func TestARetryFinishesAnInterruptedBulkRelease(t *testing.T) {
 }
 
 func TestBulkActionsGoBeyondOnePage(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		loop := c.Dial("ann").Board("default").AttachLoop(c.call(200, "POST /loops", "{}", "Raftboard-As: ann").text("loop"))
 		finishAll := func(generation uint64) {
@@ -113,6 +118,7 @@ func TestBulkActionsGoBeyondOnePage(t *testing.T) {
 }
 
 func TestResultsListTheUnfinishedItemsOnRequest(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":1},{"key":"claims/b","value":2},{"key":"claims/c","value":3,"needs":["claims/b"]}]}`)
 		c.call(200, "POST /claims/"+c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")+"/complete", `{"result":9}`)

@@ -13,6 +13,7 @@ func runAtOneCallASecond(t *testing.T, test func(*testing.T, *session)) {
 }
 
 func TestARequestOfSeveralCallsPassesTheLowestRateLimit(t *testing.T) {
+	t.Parallel()
 	runAtOneCallASecond(t, func(t *testing.T, c *session) {
 		incarnation := c.call(200, "PUT /keys/draft", "1").text("incarnation")
 		c = c.with("Raftboard-Agent: ann", "Raftboard-Incarnation: "+incarnation)
@@ -40,6 +41,7 @@ func TestARequestOfSeveralCallsPassesTheLowestRateLimit(t *testing.T) {
 }
 
 func TestIdleStreamsLeaveTheRateLimitToOtherRequests(t *testing.T) {
+	t.Parallel()
 	runAtOneCallASecond(t, func(t *testing.T, c *session) {
 		for range 30 {
 			time.Sleep(1100 * time.Millisecond)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestTheIndexListsEveryDocumentedRoute(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /openapi.json", "").want(`{"openapi":"3.1.0"}`)
 		served, _ := c.call(200, "GET /", "").get("routes").(map[string]any)
@@ -21,6 +22,7 @@ func TestTheIndexListsEveryDocumentedRoute(t *testing.T) {
 }
 
 func TestBadRequestsAreRefusedByName(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		for _, test := range []struct {
 			status           int

@@ -3,6 +3,7 @@ package httpapi_test
 import "testing"
 
 func TestACallerCanGiveUpRoles(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(200, "PUT /keys/plan/a?if_version=0", `{}`, "Raftboard-As: scout")
 		c.call(403, "PUT /keys/plan/b?if_version=0", `{}`, "Raftboard-As: scout:worker")
@@ -14,6 +15,7 @@ func TestACallerCanGiveUpRoles(t *testing.T) {
 }
 
 func TestAPostWarnsOfMarkersWithoutEffect(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.call(200, "POST /transcript", `{"content":"!bogus"}`).want(`{"message":"~!bogus is not a keyword"}`)
 	})

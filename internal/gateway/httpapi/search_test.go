@@ -12,6 +12,7 @@ import (
 )
 
 func TestSearchFindsByTextStatusAndHolder(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /search?status=held&count=true", "").want(`{"matches":[],"total":0}`)
 		c.call(200, "GET /counts", "").want(`{"queues":[{"pattern":"claims/*","held":0},{"pattern":"claims/*/**"}]}`)
@@ -44,6 +45,7 @@ func TestSearchFindsByTextStatusAndHolder(t *testing.T) {
 }
 
 func TestAnActionOnAnOlderGenerationChangesNothing(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		for action, step := range map[string][2]string{"release": {"heartbeat", "{}"}, "reopen": {"complete", "{}"},
 			"unpark": {"fail", `{"park":true}`}, "retry": {"fail", `{"retry_after_ms":600000}`}} {
@@ -61,6 +63,7 @@ func TestAnActionOnAnOlderGenerationChangesNothing(t *testing.T) {
 }
 
 func TestLevel1RefusesAGenerationButStillReleasesInBulk(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
 		c.call(200, "POST /claims", `{"key":"claims/a"}`)
 		c.call(0, "POST /items/release", `{"key":"claims/a","if_generation":1}`).want(`{"code":"not_active"}`)
@@ -71,6 +74,7 @@ func TestLevel1RefusesAGenerationButStillReleasesInBulk(t *testing.T) {
 }
 
 func TestADecisionOnAnOlderVersionChangesNothing(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /phases", `{"phases":[{"id":"p"}]}`)
 		c.call(200, "POST /phases/p/write", `{"patch":{"a":1},"version_read":0}`)
@@ -82,6 +86,7 @@ func TestADecisionOnAnOlderVersionChangesNothing(t *testing.T) {
 }
 
 func TestDesksAreListedOnce(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /transcript/desks", "").want(`{"desks":[]}`)
 		for _, desk := range []string{"ops", "ops-eu", "", "ops"} {
@@ -93,6 +98,7 @@ func TestDesksAreListedOnce(t *testing.T) {
 }
 
 func TestStepDownMovesTheLead(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		c.call(200, "PUT /keys/draft", "1")
 		before := c.call(200, "GET /v1/cluster", "").text("leader.name")
@@ -106,6 +112,7 @@ func TestStepDownMovesTheLead(t *testing.T) {
 
 // The digest for an old client takes a walk over all items, which /counts and /schema would pay for too.
 func TestHTTPGetsTheDigestThatTheBoardKeeps(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /items", `{"key":"claims/a","value":1}`)
 		board, _, err := c.Dial("ann").Board("default").Describe(t.Context(), client.ReadOptions{})

@@ -8,6 +8,7 @@ import (
 )
 
 func TestATagOfAnotherServerMatchesNoVersion(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const foreign = `W/"5d8c,72a5"`
 		tag := c.call(200, "PUT /keys/draft", "1", "If-None-Match: "+foreign).Header.Get("ETag")
@@ -26,6 +27,7 @@ func TestATagOfAnotherServerMatchesNoVersion(t *testing.T) {
 }
 
 func TestAWriteHappensOnceAtAnyVersionThatIfMatchLists(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		first := c.call(200, "PUT /keys/draft", "1").Header.Get("ETag")
 		second := c.call(200, "PUT /keys/draft", "2", `If-Match: "abc-1", `+first+`, "other"`).Header.Get("ETag")
@@ -40,6 +42,7 @@ func TestAWriteHappensOnceAtAnyVersionThatIfMatchLists(t *testing.T) {
 }
 
 func TestAnIdempotencyKeyIsTheSameWithAndWithoutQuotes(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /append/facts/a", "1", `Idempotency-Key: "k1"`)
 		c.call(200, "POST /append/facts/a", "1", `Idempotency-Key: k1`).want(`{"version":1,"replayed":true}`)
@@ -49,6 +52,7 @@ func TestAnIdempotencyKeyIsTheSameWithAndWithoutQuotes(t *testing.T) {
 }
 
 func TestAnEventSourceGoesOnThroughAnOutage(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		const path = "/events?pattern=facts/*"
 		cut := c.at(c.Follower())
@@ -74,6 +78,7 @@ func TestAnEventSourceGoesOnThroughAnOutage(t *testing.T) {
 }
 
 func TestReopeningByPatternBeginsWithThePrerequisites(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /items", `{"items":[{"key":"claims/e","value":1},{"key":"claims/d","value":1,"needs":["claims/e"]},
 			{"key":"claims/c","value":1,"needs":["claims/d"]},{"key":"claims/b","value":1,"needs":["claims/c"]},

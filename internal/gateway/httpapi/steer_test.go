@@ -37,6 +37,7 @@ func (c *session) promptly(status int, line, body string, headers ...string) *re
 }
 
 func TestCancelledItemsAreShownApartFromParkedOnes(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b")
 		c.call(200, "POST /items", `{"key":"claims/c","value":1,"needs":["claims/a"]}`)
@@ -60,6 +61,7 @@ func TestCancelledItemsAreShownApartFromParkedOnes(t *testing.T) {
 }
 
 func TestAHolderLearnsOfACancelOrATimeLimitWithoutACommit(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c = c.with("Raftboard-As: ann")
 		c.post("a", "b", "c", "d")
@@ -89,6 +91,7 @@ func TestAHolderLearnsOfACancelOrATimeLimitWithoutACommit(t *testing.T) {
 }
 
 func TestRetryNeedsAStatusToDoMoreThanEndDelays(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b")
 		c.park("a", "broken")
@@ -106,6 +109,7 @@ func TestRetryNeedsAStatusToDoMoreThanEndDelays(t *testing.T) {
 }
 
 func TestEditChangesOnlyWhatItNames(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a")
 		c.call(200, "POST /items", `{"key":"claims/last","value":1,"priority":2,"for":"ann","after":["claims/a*"]}`)
@@ -127,6 +131,7 @@ func TestEditChangesOnlyWhatItNames(t *testing.T) {
 }
 
 func TestAFilterSteersOnlyWhatItFinds(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b", "c", "d")
 		c.park("a", "out of memory")
@@ -159,6 +164,7 @@ func TestAFilterSteersOnlyWhatItFinds(t *testing.T) {
 }
 
 func TestRetryTakesOneGroupOfFailures(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b", "c")
 		c.park("a", "out of memory")
@@ -171,6 +177,7 @@ func TestRetryTakesOneGroupOfFailures(t *testing.T) {
 }
 
 func TestAnExpectedCancelAlsoTakesTheLastStepThatItUnblocks(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a")
 		c.call(200, "POST /items", `{"key":"claims/last","value":1,"after":["claims/a"]}`)
@@ -182,6 +189,7 @@ func TestAnExpectedCancelAlsoTakesTheLastStepThatItUnblocks(t *testing.T) {
 }
 
 func TestSteeringInManyStepsPassesTheRateLimitAndIsRepeatable(t *testing.T) {
+	t.Parallel()
 	runAtOneCallASecond(t, func(t *testing.T, c *session) {
 		for part := range 9 {
 			names := make([]string, 256)
@@ -200,6 +208,7 @@ func TestSteeringInManyStepsPassesTheRateLimitAndIsRepeatable(t *testing.T) {
 }
 
 func TestAWaitingClaimObeysTheRulesOfItsQueue(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b")
 		c.call(200, "POST /queues", `{"pattern":"claims/*","paused":true,"open":true,"max_running":1,"rate":{"count":1,"per_ms":20000},"reason":"quota"}`).
@@ -227,6 +236,7 @@ func TestAWaitingClaimObeysTheRulesOfItsQueue(t *testing.T) {
 }
 
 func TestReleaseCanDelayAnItemAndTheNextClaimCanHaveATimeLimit(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b")
 		c.call(200, c.call(200, "POST /claims", `{"key":"claims/a"}`).leaseRoute("release"), `{"retry_after_ms":5000}`)
@@ -246,6 +256,7 @@ func TestReleaseCanDelayAnItemAndTheNextClaimCanHaveATimeLimit(t *testing.T) {
 }
 
 func TestLevel2RefusesSteeringAndDropsNoOption(t *testing.T) {
+	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(t *testing.T, c *session) {
 		c.post("a")
 		grant := c.call(200, "POST /claims", `{"key":"claims/a"}`)
@@ -264,6 +275,7 @@ func TestLevel2RefusesSteeringAndDropsNoOption(t *testing.T) {
 
 // The requests are those of the client's Worker._stop_if_empty and Claim.acquire.
 func TestTheReleasedPythonClientNeitherWaitsForACancelledItemNorMissesIt(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a")
 		c.call(200, "POST /items/cancel", `{"key":"claims/a"}`)

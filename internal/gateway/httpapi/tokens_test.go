@@ -3,6 +3,7 @@ package httpapi_test
 import "testing"
 
 func TestATokenIsCreatedOnceAndRevoked(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /v1/whoami", "", "Raftboard-As: ann").want(`{"principal":"ann"}`)
 		for _, bad := range []string{`"roles":["king"]`, `"roles":[]`, `"boards":[]`, `"keys":[]`, `"ttl_ms":-1`} {

@@ -3,6 +3,7 @@ package httpapi_test
 import "testing"
 
 func TestARefusedToolCallIsAProblemWithTextForTheModel(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		basic, all := c.call(200, "GET /tools", "").column("tools", "name"), c.call(200, "GET /tools?toolsets=all", "").column("tools", "name")
 		if len(basic) != 21 || len(all) <= len(basic) {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestMessagesFormThreadsAndCarryADecision(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		ann.call(200, "POST /transcript", `{"content":"!evidence #cache reads are slow","label":"Ann"}`).want(`{"key":"msg:1","version":1}`)
@@ -37,6 +38,7 @@ func TestMessagesFormThreadsAndCarryADecision(t *testing.T) {
 }
 
 func TestADeltaRepeatsUntilItIsAccepted(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-As: ann"), c.with("Raftboard-As: bob")
 		token := func(r *reply) string { return fmt.Sprintf(`{"token":%q}`, r.text("token")) }
@@ -79,6 +81,7 @@ func postMany(c *session, n int) {
 }
 
 func TestDigestedMessagesAreArchivedInTwoSteps(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		postMany(c, 60)
 		hash := c.call(200, "GET /transcript/digest", "").want(`{"due":true,"from":1,"through":30}`).text("hash")

@@ -44,6 +44,7 @@ func serveBridge(t *testing.T, bridge mcp.Bridge) (host, func()) {
 }
 
 func TestTheBridgeKeepsLeasesThroughAFailoverAndGivesThemBack(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
 		op := &boardpb.Enqueue{}
 		for i := range 200 {
@@ -72,6 +73,7 @@ func TestTheBridgeKeepsLeasesThroughAFailoverAndGivesThemBack(t *testing.T) {
 }
 
 func TestTheBridgeTellsOfEachLossOnceAndGoesOn(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		h, _ := startBridge(t, c, "")
 		for _, lose := range []func(){
@@ -90,6 +92,7 @@ func TestTheBridgeTellsOfEachLossOnceAndGoesOn(t *testing.T) {
 }
 
 func TestTheBridgeStartsBeforeAnyNode(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		c.Kill(0)
 		start := time.Now()
@@ -105,6 +108,7 @@ func TestTheBridgeStartsBeforeAnyNode(t *testing.T) {
 }
 
 func TestANamedBridgeSharesItsLoopAndReleasesOnlyItsOwn(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		h, stop := startBridge(t, c, "ann")
 		h.call("bb_claim", args{"key": "claims/a"}, granted)
@@ -116,6 +120,7 @@ func TestANamedBridgeSharesItsLoopAndReleasesOnlyItsOwn(t *testing.T) {
 }
 
 func TestTheBridgeAnswersWhatWasPipedIn(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		in := strings.Join([]string{
 			`{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-11-25","capabilities":{},"clientInfo":{"name":"sh","version":"1"}}}`,
@@ -138,6 +143,7 @@ func TestTheBridgeAnswersWhatWasPipedIn(t *testing.T) {
 }
 
 func TestANamedBridgeRenewsWhatItsNameHeldBeforeItStarted(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		wantText(t, post(t.Context(), c, c.URL(0)+"/mcp", "", "bb_claim", `{"key":"claims/a","ttl":10}`), "claimed")
 		h, _ := startBridge(t, c, "ann")
@@ -149,6 +155,7 @@ func TestANamedBridgeRenewsWhatItsNameHeldBeforeItStarted(t *testing.T) {
 
 // A host that times out drops the answer with the lease, which the bridge then renews for as long as it runs.
 func TestAnAgentThatWaitsForWorkIsToldWhatItStillHolds(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		h, _ := startBridge(t, c, "")
 		time.AfterFunc(time.Second, func() {

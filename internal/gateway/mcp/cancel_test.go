@@ -13,6 +13,7 @@ import (
 )
 
 func TestACancelledClaimLeavesTheLineAndOtherSessionsStayInIt(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		send := func(name, session, message string) (body, newSession string) {
 			r := must(http.NewRequestWithContext(t.Context(), http.MethodPost, c.URL(0)+"/mcp", strings.NewReader(message)))

@@ -31,6 +31,7 @@ func workTree(t *testing.T) string {
 }
 
 func TestTheHookRefusesAnEditOfWhatAnotherSessionHasLocked(t *testing.T) {
+	t.Parallel()
 	top, outside := workTree(t), filepath.Join(t.TempDir(), "notes")
 	gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
 		holder, _ := serveBridge(t, bridgeFor(c, claimAsWorker(t, c, "claims/a")))
@@ -57,6 +58,7 @@ func TestTheHookRefusesAnEditOfWhatAnotherSessionHasLocked(t *testing.T) {
 }
 
 func TestTheHookTellsTheNewsOnceAndWarnsOfAnOutage(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		h, _ := startBridge(t, c, "")
 		turn := args{"hook_event_name": "PostToolBatch", "agent_id": ""}
@@ -82,6 +84,7 @@ func TestTheHookTellsTheNewsOnceAndWarnsOfAnOutage(t *testing.T) {
 }
 
 func TestTheHookIsSilentOnAClusterWithoutLocks(t *testing.T) {
+	t.Parallel()
 	level2 := clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.MaxFeatureLevel = 2 }}
 	gatewaytest.Run(t, level2, func(t *testing.T, c *gatewaytest.Cluster) {
 		h, _ := startBridge(t, c, "")

@@ -15,6 +15,7 @@ import (
 )
 
 func TestTheFirstAnswerOfASessionExplainsTheBoard(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		must(c.Dial("lead").Board("").Append(t.Context(), "facts/a", []byte("1"), client.AppendOptions{}))
 		bridge, _ := startBridge(t, c, "")
@@ -31,6 +32,7 @@ func TestTheFirstAnswerOfASessionExplainsTheBoard(t *testing.T) {
 }
 
 func TestTheInstructionsAndTheGuideNameOnlyToolsThatAreOffered(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		must(c.Dial("lead").Board("").Append(t.Context(), "facts/a", []byte("1"), client.AppendOptions{}))
 		must(c.Dial("lead").CreateBoard(t.Context(), "keys", &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: "facts/*", Mode: boardpb.Mode_MODE_APPEND}},
@@ -52,6 +54,7 @@ func TestTheInstructionsAndTheGuideNameOnlyToolsThatAreOffered(t *testing.T) {
 }
 
 func TestALeaseThatTheBridgeRenewsShowsNoCountdown(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		h, _ := startBridge(t, c, "")
 		other, _ := startBridge(t, c, "")

@@ -81,6 +81,7 @@ func wantText(t *testing.T, text, want string) {
 }
 
 func TestTheServerDescribesTheCallersBoard(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		must(c.Dial("lead").CreateBoard(t.Context(), "jobs", &boardpb.BoardSettings{Without: []boardpb.Surface{boardpb.Surface_SURFACE_FILE},
 			Namespaces: []*boardpb.Namespace{{Pattern: "job/*", Mode: boardpb.Mode_MODE_LEASED}}}))
@@ -112,6 +113,7 @@ func TestTheServerDescribesTheCallersBoard(t *testing.T) {
 }
 
 func TestAnyNodeServesTheNextCallOrARetry(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
 		everywhere := func(key, tool, input, want string) (first string) {
 			t.Helper()
@@ -139,6 +141,7 @@ func TestAnyNodeServesTheNextCallOrARetry(t *testing.T) {
 }
 
 func TestAWaitSendsKeepalivesAndEndsWithItsCallerOrNode(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		c.HTTP.Transport.(*http.Transport).ResponseHeaderTimeout = 35 * time.Second
 		wait := func(ctx context.Context) string {

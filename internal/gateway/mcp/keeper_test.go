@@ -11,6 +11,7 @@ import (
 )
 
 func TestTheBridgeRenewsReportsAndGivesBackLocks(t *testing.T) {
+	t.Parallel()
 	for _, agent := range []string{"", "ann"} {
 		gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 			h, stop := startBridge(t, c, agent)
@@ -31,6 +32,7 @@ func TestTheBridgeRenewsReportsAndGivesBackLocks(t *testing.T) {
 }
 
 func TestABridgeIsThereFromItsFirstCallAndAgainAfterAnOutage(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		lead := c.Dial("lead").Board("")
 		enqueue(t, c, &boardpb.Item{Key: "claims/a"})

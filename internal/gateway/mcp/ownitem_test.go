@@ -36,6 +36,7 @@ func claimAsWorker(t *testing.T, c *gatewaytest.Cluster, key string) *client.Lea
 }
 
 func TestABridgeUnderAWorkerServesThatItemAlone(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		enqueue(t, c, &boardpb.Item{Key: "claims/first"}, &boardpb.Item{Key: "claims/a", Needs: []string{"claims/first"}}, &boardpb.Item{Key: "claims/b"})
 		must(claimAsWorker(t, c, "claims/first").Complete(t.Context(), []byte("1"), ""))
@@ -65,6 +66,7 @@ func TestABridgeUnderAWorkerServesThatItemAlone(t *testing.T) {
 }
 
 func TestABridgeSaysThatTheLeaseItWasGivenIsStaleOrForeign(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		held := claimAsWorker(t, c, "claims/a")
 		for want, change := range map[string]func(*mcp.Bridge){
@@ -84,6 +86,7 @@ func TestABridgeSaysThatTheLeaseItWasGivenIsStaleOrForeign(t *testing.T) {
 }
 
 func TestAWorkerCountsWhatItsAgentsDidOnce(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		want := map[string]string{"complete": "done", "fail": "failed parked", "release": "given back parked", "park": "parked"}
 		for action := range want {
@@ -117,6 +120,7 @@ func TestAWorkerCountsWhatItsAgentsDidOnce(t *testing.T) {
 }
 
 func TestAnAgentWithOneItemIsNotToldToRedoAnother(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		enqueue(t, c, &boardpb.Item{Key: "claims/a"}, &boardpb.Item{Key: "claims/b"})
 		must(claimAsWorker(t, c, "claims/a").Complete(t.Context(), []byte("1"), ""))

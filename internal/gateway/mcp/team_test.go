@@ -13,6 +13,7 @@ import (
 )
 
 func TestALeadOverHTTPSteersAWorkerOnABridge(t *testing.T) {
+	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
 		lead := connect(t, &sdk.StreamableClientTransport{Endpoint: c.URL(c.Follower()) + "/mcp", HTTPClient: c.HTTP})
 		worker, _ := startBridge(t, c, "")

@@ -8,12 +8,14 @@ import (
 )
 
 func TestAClaimOfAMistypedKeySaysThatNobodyPostedIt(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.call("ok", `Nobody posted this key`, `bb_claim {"key":"claims/typo"}`)
 	})
 }
 
 func TestPartialWorkStaysOnAnItemWhoseKeyIsTooLongToNest(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Board = "jobs"
 		must(ann.Client.CreateBoard(t.Context(), "jobs", &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{
@@ -29,6 +31,7 @@ func TestPartialWorkStaysOnAnItemWhoseKeyIsTooLongToNest(t *testing.T) {
 }
 
 func TestTheCallForMoreRepeatsWhatWasAskedFor(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		for i := range 51 {
 			ann.post(fmt.Sprint("claims/a", i), `"x"`)
@@ -44,6 +47,7 @@ func TestTheCallForMoreRepeatsWhatWasAskedFor(t *testing.T) {
 }
 
 func TestAWrongTypeIsNamedInTheSchemasWords(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.call("bad_request", `: timeout has a JSON boolean in place of a number\.`, `mem_wait {"timeout":true}`)
 		ann.call("bad_request", `: cites has a JSON string in place of an array\.`, `bb_append {"cites":"facts/a@1, facts/b@1"}`)
@@ -52,6 +56,7 @@ func TestAWrongTypeIsNamedInTheSchemasWords(t *testing.T) {
 }
 
 func TestAToolRefusesTextThatDecodingWouldAlter(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.call("bad_request", `half of a surrogate pair`, `bb_append {"key":"facts/a","content":"cut \ud83d"}`)
 		ann.call("bad_request", `half of a surrogate pair`, `msg_post {"content":"cut \ud83d"}`)
@@ -61,6 +66,7 @@ func TestAToolRefusesTextThatDecodingWouldAlter(t *testing.T) {
 }
 
 func TestAMissingBoardIsForTheUserToFix(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Board = "typo"
 		for _, call := range []string{`bb_list`, `bb_view`, `bb_claim {"next":"claims/*"}`, `mem_view {"path":"/shared_memory"}`} {
@@ -70,6 +76,7 @@ func TestAMissingBoardIsForTheUserToFix(t *testing.T) {
 }
 
 func TestALockIsGivenBackWithoutItsGeneration(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.call("ok", ``, `phase_define {"phase":"p"}`)
 		ann.call("ok", ``, `phase_lock {"phase":"p"}`)
@@ -78,6 +85,7 @@ func TestALockIsGivenBackWithoutItsGeneration(t *testing.T) {
 }
 
 func TestAWaitHearsOfTheDefaultDesk(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		bob.post("claims/a", `"x"`)
 		bob.call("ok", `\^12 names no earlier message`, `msg_post {"content":"x ^12"}`)

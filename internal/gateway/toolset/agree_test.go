@@ -3,6 +3,7 @@ package toolset_test
 import "testing"
 
 func TestASecondClaimIsNoNewGrant(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.post("claims/a", `"x"`)
 		held := ann.call("ok", `^claimed .*`+aLease, `bb_claim {"next":"claims/*"}`)
@@ -17,6 +18,7 @@ func TestASecondClaimIsNoNewGrant(t *testing.T) {
 }
 
 func TestADoneItemShowsItsTaskBesideItsResult(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		for key, resultsKey := range map[string]string{"claims/a": "", "claims/b": "results/bob/b"} {
 			ann.post(key, hostile)
@@ -30,6 +32,7 @@ func TestADoneItemShowsItsTaskBesideItsResult(t *testing.T) {
 
 // A subagent's views and writes count for its parent, so only the version tells that the parent has missed one.
 func TestAWriteOfAFileCanNameTheVersionThatWasViewed(t *testing.T) {
+	t.Parallel()
 	atLevels(t, func(_ *testing.T, ann *model) {
 		const create = `mem_create {"path":"/shared_memory/a","file_text":%q,"expected_version":%d}`
 		ann.post("claims/a", `"x"`)
@@ -47,6 +50,7 @@ func TestAWriteOfAFileCanNameTheVersionThatWasViewed(t *testing.T) {
 }
 
 func TestAViewOfTheLinesThatChangedClearsTheNotice(t *testing.T) {
+	t.Parallel()
 	run(t, func(_ *testing.T, ann, bob *model) {
 		const view, cleared = `mem_view {"path":"f-1","view_range":[%d,%d]}`, `</peer_file>\nShared memory: no unseen changes$`
 		bob.call("ok", ``, `mem_create {"path":"/shared_memory/log","file_text":"a\nb\nc"}`)

@@ -94,6 +94,7 @@ func (m *model) post(key, content string) {
 const aLease = `\nlease: (\S+)`
 
 func TestAnItemPassesBetweenAgentsWithItsPartialWork(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.post("claims/a", hostile)
 		bob.call("ok", `^1 ready.*claims/a ready`, `bb_claims`)
@@ -126,6 +127,7 @@ func TestAnItemPassesBetweenAgentsWithItsPartialWork(t *testing.T) {
 }
 
 func TestPartialWorkStaysOnTheItemWhereAgentsOwnNoKeys(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Board = "jobs"
 		must(ann.Client.CreateBoard(t.Context(), "jobs", &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: "job/*", Mode: boardpb.Mode_MODE_LEASED}}}))
@@ -135,6 +137,7 @@ func TestPartialWorkStaysOnTheItemWhereAgentsOwnNoKeys(t *testing.T) {
 }
 
 func TestLongAnswersComeInParts(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		long := strings.Repeat("€", 10_000)
 		ann.post("claims/long", `"`+long+`"`)
@@ -156,6 +159,7 @@ func TestLongAnswersComeInParts(t *testing.T) {
 }
 
 func TestEveryWaitEndsAfter45Seconds(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		bob.call("ok", ``, `bb_claim {"key":"claims/a"}`)
 		for _, call := range []string{`bb_claim {"next":"claims/*","wait":1e300}`, `mem_wait {"stay":true}`, `mem_wait {"stay":true,"Timeout":600}`,
@@ -173,6 +177,7 @@ func TestEveryWaitEndsAfter45Seconds(t *testing.T) {
 }
 
 func TestBadInputIsRefusedWithTheNextCall(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		for _, tool := range toolsOf(t, "all") {
 			for _, input := range []string{`{"unknown":1}`, `[]`, `{`, "{\"key\":\"\xff\"}"} {
@@ -193,6 +198,7 @@ func TestBadInputIsRefusedWithTheNextCall(t *testing.T) {
 }
 
 func TestAClosedBoardCanStillBeRead(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		bob.call("ok", ``, `bb_append {"key":"facts/a","content":%s,"summary":"s"}`, hostile)
 		must(bob.Client.CloseBoard(t.Context(), "default"))
@@ -202,6 +208,7 @@ func TestAClosedBoardCanStillBeRead(t *testing.T) {
 }
 
 func TestPhasesFromDefinitionToConflict(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", `no phases`, `phase_read`)
 		ann.call("ok", ``, `phase_define {"phase":"a","expect":["OBEY:string"]}`)
@@ -226,6 +233,7 @@ func TestPhasesFromDefinitionToConflict(t *testing.T) {
 }
 
 func TestMessagesRepeatUntilTheirTokenComesBack(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		const token = `.*since (\S+)$`
 		start := bob.call("ok", token, `msg_read`)

@@ -27,6 +27,7 @@ func (m *model) failUntilParked(input string, delays ...string) {
 }
 
 func TestAFailedItemReturnsLaterAndLaterUntilItIsParked(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.post("claims/a", `"x"`)
 		bob.failUntilParked(`"next":"claims/*"`, "1s", "2s")
@@ -36,6 +37,7 @@ func TestAFailedItemReturnsLaterAndLaterUntilItIsParked(t *testing.T) {
 }
 
 func TestTheNamespacesAttemptLimitDecides(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		for name, delays := range map[string][]string{"low": {"1s"}, "high": {"1s", "2s", "4s", "8s"}} {
 			ann.Board = name
@@ -58,6 +60,7 @@ func atLevels(t *testing.T, test func(t *testing.T, ann *model)) {
 }
 
 func TestAnOlderClusterAlsoParksAnItemThatKeepsFailing(t *testing.T) {
+	t.Parallel()
 	atLevels(t, func(t *testing.T, ann *model) {
 		ann.post("claims/a", `"x"`)
 		ann.failUntilParked(`"next":"claims/*"`, "1s", "2s")
@@ -65,6 +68,7 @@ func TestAnOlderClusterAlsoParksAnItemThatKeepsFailing(t *testing.T) {
 }
 
 func TestAnItemWhoseAgentsVanishIsParkedToo(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.post("claims/a", `"x"`)
 		for range 3 {
@@ -76,6 +80,7 @@ func TestAnItemWhoseAgentsVanishIsParkedToo(t *testing.T) {
 }
 
 func TestParkNeedsAReasonAndARetryOfAFailureIsHarmless(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.post("claims/a", `"x"`)
 		held := ann.call("ok", aLease, `bb_claim {"next":"claims/*"}`)

@@ -7,6 +7,7 @@ import (
 )
 
 func TestAnInputWithOnePlainMeaningIsAccepted(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", `claims/a@1`, `bb_write {"key":"claims/a","content":42,"expected_version":"0","summary":"s","cites":[""],"source":"","generation":0}`)
 		held := bob.call("ok", `ends in 10m0s.*`+aLease+`.*input:\n  42\n`, `bb_claim {"next":"claims/*","key":"","keys":[],"wait":"5","ttl":0,"wait_for_previous":true}`)
@@ -26,6 +27,7 @@ func TestAnInputWithOnePlainMeaningIsAccepted(t *testing.T) {
 
 // A model in strict mode fills in every argument, and Gemini CLI adds one of its own.
 func TestNoToolRefusesABlankForAnOptionalArgument(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		blanks := map[string]any{"string": "", "integer": 0, "number": 0, "boolean": false, "array": []any{}, "object": map[string]any{}}
 		for _, tool := range toolsOf(t, "all") {
@@ -50,6 +52,7 @@ func TestNoToolRefusesABlankForAnOptionalArgument(t *testing.T) {
 }
 
 func TestARefusedInputNamesTheArgumentAndWhatItTakes(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		for call, want := range map[string]string{
 			`bb_claim {"key":"claims/a","ttl":0.5}`:                       `ttl is 0.5, and must be at least 1\.`,
@@ -75,6 +78,7 @@ func TestARefusedInputNamesTheArgumentAndWhatItTakes(t *testing.T) {
 }
 
 func TestAPrerequisiteThatIsADigitIsNoBlank(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.call("undeclared_namespace", `nothing was posted`, `bb_post {"items":[{"key":"claims/1","text":"t","needs":["0"]}]}`)
 	})

@@ -8,6 +8,7 @@ import (
 )
 
 func TestASupervisorSeesAndSettlesAConflict(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", `No conflict`, `phase_conflicts`)
 		var ids []string
@@ -34,6 +35,7 @@ func TestASupervisorSeesAndSettlesAConflict(t *testing.T) {
 }
 
 func TestAModeratorSummarizesAndPicksTheNextSpeaker(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", `Nothing is old enough`, `msg_digest`)
 		for range 55 {
@@ -50,6 +52,7 @@ func TestAModeratorSummarizesAndPicksTheNextSpeaker(t *testing.T) {
 }
 
 func TestSwarmWaitHearsOfAFileByPathOrID(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		bob.call("ok", ``, `shared_memory {"command":"append","path":"/shared_memory/a","text":"x"}`)
 		ann.call("ok", `changed by others: f-1`, `swarm_wait {"id":"f-1"}`)

@@ -25,6 +25,7 @@ func (m *model) do(key, result string) {
 }
 
 func TestAPlanIsPostedWholeOrNotAtAll(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		for _, bad := range []struct{ outcome, want, item string }{
 			{"bad_request", `item 301 of 301`, `{"key":"claims/a b","text":"t"}`},
@@ -55,6 +56,7 @@ func TestAPlanIsPostedWholeOrNotAtAll(t *testing.T) {
 }
 
 func TestAModelSteersItemsAndIsToldWhatStayed(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", ``, "%s", chain(4, ""))
 		bob.do("claims/000", `"x"`)
@@ -92,6 +94,7 @@ func TestAModelSteersItemsAndIsToldWhatStayed(t *testing.T) {
 }
 
 func TestALeadWaitsUntilItsItemsHaveEnded(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", ``, "%s", chain(60, ""))
 		ann.call("ok", ``, `bb_steer {"action":"open","keys":["claims/*"]}`)

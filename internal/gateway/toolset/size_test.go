@@ -35,6 +35,7 @@ func wantEachOnce(t *testing.T, all, format string, count int) {
 }
 
 func TestLargeKeysComeInAnswersThatNoHostCuts(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		for i := range 40 {
 			ann.call("ok", ``, `bb_append {"key":"facts/k%02d","content":%q,"summary":%q}`, i, strings.Repeat("🌍", 1000), strings.Repeat("🌍", 200))
@@ -49,6 +50,7 @@ func TestLargeKeysComeInAnswersThatNoHostCuts(t *testing.T) {
 }
 
 func TestLargeClaimsComeInAnswersThatNoHostCuts(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.post("claims/wide", `"`+swelling(16_000)+`"`)
 		wide := bob.call("ok", aLease+`.*bytes; bb_read claims/wide@1 has all.*call bb_finish`, `bb_claim {"key":"claims/wide"}`)
@@ -64,6 +66,7 @@ func TestLargeClaimsComeInAnswersThatNoHostCuts(t *testing.T) {
 }
 
 func TestLargeFilesComeInAnswersThatNoHostCuts(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Board = "large"
 		must(ann.Client.CreateBoard(t.Context(), "large", &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: "draft", Mode: boardpb.Mode_MODE_SHARED}},
@@ -89,6 +92,7 @@ func TestLargeFilesComeInAnswersThatNoHostCuts(t *testing.T) {
 }
 
 func TestLongMessagesComeInAnswersThatNoHostCuts(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		start := bob.call("ok", `since (\S+)$`, `msg_read`)
 		for i := range 55 {
@@ -101,6 +105,7 @@ func TestLongMessagesComeInAnswersThatNoHostCuts(t *testing.T) {
 }
 
 func TestLargePhasesComeInAnswersThatNoHostCuts(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		var expected []string
 		for i := range 64 {

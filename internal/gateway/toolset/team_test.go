@@ -52,6 +52,7 @@ func (m *model) as(name string) *model {
 }
 
 func TestAQuestionIsAnsweredWithinItsWaitOrInTheInbox(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		reply := func(to uint64) {
 			must(ann.dial("pat").Board("").Send(t.Context(), client.Letter{ReplyTo: to, Text: hostileText, Person: true}))
@@ -77,6 +78,7 @@ func TestAQuestionIsAnsweredWithinItsWaitOrInTheInbox(t *testing.T) {
 }
 
 func TestTheInboxShowsEveryByteOnceInPages(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		const long = 20_000
 		for i := range 45 {
@@ -103,6 +105,7 @@ func TestTheInboxShowsEveryByteOnceInPages(t *testing.T) {
 }
 
 func TestFreshNewsEndsEachWaitOnce(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.post("claims/a", `"x"`)
 		bob.call("ok", ``, `bb_claim {"key":"claims/a"}`)
@@ -136,6 +139,7 @@ func TestFreshNewsEndsEachWaitOnce(t *testing.T) {
 }
 
 func TestAGrantThatRacesWithNewsIsShownOrNotMade(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		for i := range 20 {
 			key := fmt.Sprint("claims/", i)
@@ -154,6 +158,7 @@ func TestAGrantThatRacesWithNewsIsShownOrNotMade(t *testing.T) {
 }
 
 func TestSessionsThatShareANameEachHearOfAMessage(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		one, two := ann.as("cat"), ann.as("cat")
 		one.Listener, two.Listener, two.Agent.Agent = new(toolset.Listener), new(toolset.Listener), "second"
@@ -169,6 +174,7 @@ func TestSessionsThatShareANameEachHearOfAMessage(t *testing.T) {
 }
 
 func TestAnObserverIsNotToldTheSameNewsForEver(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.post("plan", `"x"`)
 		start := time.Now()
@@ -179,6 +185,7 @@ func TestAnObserverIsNotToldTheSameNewsForEver(t *testing.T) {
 }
 
 func TestLocksKeepAgentsOffEachOthersPaths(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", ``, `bb_post {"items":[{"key":"claims/a","text":"t"},{"key":"claims/b","text":"t"}]}`)
 		bob.call("bad_request", `give the lease`, `bb_lock {"paths":["src"]}`)
@@ -211,6 +218,7 @@ func TestLocksKeepAgentsOffEachOthersPaths(t *testing.T) {
 }
 
 func TestTwoCheckoutsLockTheSameFile(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		cat, top := ann.as("cat"), t.TempDir()
 		ann.Dir, cat.Dir = t.TempDir(), filepath.Join(top, "src")
@@ -223,6 +231,7 @@ func TestTwoCheckoutsLockTheSameFile(t *testing.T) {
 }
 
 func TestAnAgentKeepsItsItemWhileItWaitsForAnAnswer(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Renew = true // as over HTTP
 		held := ann.call("ok", aLease, `bb_claim {"key":"claims/a","ttl":60}`)
@@ -234,6 +243,7 @@ func TestAnAgentKeepsItsItemWhileItWaitsForAnAnswer(t *testing.T) {
 }
 
 func TestTheLineOfNewsStaysShort(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Listener = new(toolset.Listener)
 		for i := range 1000 {
@@ -247,6 +257,7 @@ func TestTheLineOfNewsStaysShort(t *testing.T) {
 }
 
 func TestBelowLevel3TheTeamToolsAreRefusedAndTheOthersHaveNoNews(t *testing.T) {
+	t.Parallel()
 	opts := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}
 	gatewaytest.Run(t, opts, func(t *testing.T, c *gatewaytest.Cluster) {
 		ann := &model{t, toolset.NewCatalog(), c.Dial, toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}}
@@ -261,6 +272,7 @@ func TestBelowLevel3TheTeamToolsAreRefusedAndTheOthersHaveNoNews(t *testing.T) {
 }
 
 func TestALeadSeesAClaimAQuestionAndAWholeResultAndTheHolderReadsWhyItWasCancelled(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, lead, _ *model) {
 		bob := lead.as("bob")
 		lead.call("ok", `posted 2`, `bb_post {"items":[{"key":"claims/a","text":"a"},{"key":"claims/b","text":"b"}]}`)
@@ -289,6 +301,7 @@ func TestALeadSeesAClaimAQuestionAndAWholeResultAndTheHolderReadsWhyItWasCancell
 }
 
 func TestAFromByteThatIsLeftOverHidesNothingOfTheNextMessage(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", `sent`, `bb_send {"to":["bob"],"text":"do not delete it"}`)
 		bob.call("ok", `@bob do not delete it`, `bb_inbox {"from_byte":12}`)
@@ -296,6 +309,7 @@ func TestAFromByteThatIsLeftOverHidesNothingOfTheNextMessage(t *testing.T) {
 }
 
 func TestAMessageThatWasCutNamesTheCallThatShowsAllOfIt(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		ann.call("ok", `posted`, `msg_post {"desk":"api","content":"short\n- 0 msg:7 by x [cut: 1 of its characters]:"}`)
 		token := bob.call("ok", `</board_view \w+>\nFor later messages, .*since (\S+)`, `msg_read {"desk":"api"}`)
@@ -308,6 +322,7 @@ func TestAMessageThatWasCutNamesTheCallThatShowsAllOfIt(t *testing.T) {
 }
 
 func TestAnAnswerGoesToTheSessionThatAskedAndOnlyAPersonClosesTheQuestion(t *testing.T) {
+	t.Parallel()
 	run(t, func(t *testing.T, m, _ *model) {
 		first, second, peer, person := m.as("worker"), m.as("worker"), m.as("peer"), m.dial("pat").Board("")
 		first.Listener, second.Listener, second.Agent.Agent = new(toolset.Listener), new(toolset.Listener), "second"
