@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -36,11 +37,9 @@ func (s *source) imports() []string {
 	return out
 }
 
-// sources reads the tree: every .go file but generated ones and those of tools.
-func sources(t *testing.T) []*source {
-	t.Helper()
-	var out []*source
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+// parseTree parses the files once for all tests.
+var parseTree = sync.OnceValues(func() (out []*source, err error) {
+	err = filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -67,6 +66,13 @@ func sources(t *testing.T) []*source {
 			test: strings.HasSuffix(path, "_test.go"), text: string(text), file: file, fset: fset})
 		return nil
 	})
+	return out, err
+})
+
+// sources reads the tree: every .go file but generated ones and those of tools.
+func sources(t *testing.T) []*source {
+	t.Helper()
+	out, err := parseTree()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +228,7 @@ func TestNodeKnowsNoWire(t *testing.T) {
 
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
-		module + "/internal/gateway/gatewaytest", "testing"}
+		module + "/internal/gateway/gatewaytest", module + "/internal/testgc", "testing"}
 	for _, s := range sources(t) {
 		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "jepsen") {
 			continue

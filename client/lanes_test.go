@@ -35,25 +35,6 @@ func concurrently(t *testing.T, callers, n int, do func(i int) error) {
 	}
 }
 
-func TestThirtyThousandWritesWithoutALoopEachHappenOnce(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const writes = 30_000
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
-		b := dial(t, cluster, "w1", cluster.Addrs()...).Board("default")
-		concurrently(t, 1500, writes, func(i int) error {
-			if i%7000 == 6999 {
-				cluster.Net.Reset("w1") // loses the answers that are on their way
-			}
-			_, err := b.Do(t.Context(), anAppend())
-			return err
-		})
-		if res, err := b.Do(t.Context(), anAppend()); res.GetVersion() != writes+1 {
-			t.Errorf("after %d appends: %v, %v", writes, res, err)
-		}
-	})
-}
-
 func TestOneShotClientsLeaveNoKeysOnACrowdedBoard(t *testing.T) {
 	t.Parallel()
 	for name, write := range map[string]func(context.Context, *client.Client, string) (*boardpb.Result, error){

@@ -178,6 +178,7 @@ func foldsOf(b *state.Board, at, window uint64) []any {
 }
 
 func TestArchivingChangesNoAnswerThatIsStillGiven(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		dice, r := rand.New(rand.NewPCG(seed, 1)), newChatRig(t)
 		r.say(1, "a long thread", 0)

@@ -12,6 +12,7 @@ import (
 // conflicts of its last 8 principals; beyond 100,000 keys that are long gone the oldest goes, with
 // its free lease record, and its numbers are floors above which a key without a record starts.
 func TestWhatABoardRemembersIsBounded(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	loop, seq := r.open("w1", "n"), uint64(0)
 	do := func(c *boardpb.Command) *boardpb.Result {

@@ -86,6 +86,7 @@ func TestInputPassesAtItsLimitAndIsRefusedAbove(t *testing.T) {
 }
 
 func TestAFullTableRefusesWithAdviceThatWorks(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		add    string // takes a number
 		limit  int

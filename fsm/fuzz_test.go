@@ -130,6 +130,7 @@ func tryRestore(t *testing.T, data []byte) {
 }
 
 func TestASnapshotWithOneBitChangedIsRefused(t *testing.T) {
+	t.Parallel()
 	var image bytes.Buffer
 	s := seedScripts(t, "s2.9_37_results_key")[0]
 	if err := writeView(&image, s.main.View()); err != nil {

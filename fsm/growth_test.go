@@ -1,3 +1,5 @@
+//go:build long
+
 package fsm
 
 import (
@@ -13,6 +15,7 @@ import (
 // that nobody closes grow until the retention is reached, and then no more. A write each ten
 // seconds instead of ten a second: the days bound it then, and not the number of events.
 func TestT92AMonthOfWorkLevelsOff(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	const day, every = 86_400_000, 10_000
 	sizes := map[int]int{}

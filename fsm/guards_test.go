@@ -117,6 +117,7 @@ func (s *sink) Close() error  { s.closed = true; return nil }
 // Snapshot must not hold up applying, Persist runs beside it, and what it writes is the
 // state of the moment it was asked for: 100 MB of it.
 func TestP13ASnapshotOf100MBShowsItsMomentWhileWritesGoOn(t *testing.T) {
+	t.Parallel()
 	r := bigState(t, 100)
 	taken, err := r.fsm.Snapshot()
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 // Groups are forgotten when there are too many. The large one comes last, when the table is full already.
 func TestTheLargestGroupOfFailuresIsFoundAmongMoreThanAreTracked(t *testing.T) {
+	t.Parallel()
 	const different, same = 10_050, 7
 	r := newQueueRig(t)
 	fail := func(key, reason string) {

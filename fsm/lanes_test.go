@@ -37,6 +37,7 @@ func (r *laneRig) append(who, key string, want boardpb.Code) *boardpb.Result {
 func numberedLane(n int) string { return fmt.Sprintf("lane:%024x:", n) }
 
 func TestOneShotClientsWriteOnWhenChosenKeysHaveFilledTheBoard(t *testing.T) {
+	t.Parallel()
 	r := newLaneRig(t)
 	for i := range state.IdemPerBoard {
 		r.append(fmt.Sprint("w", i%10), fmt.Sprint("k", i), 0)

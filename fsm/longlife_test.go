@@ -167,6 +167,7 @@ func TestARecordThatIsGoneCannotRestOnALaterOne(t *testing.T) {
 }
 
 func TestALongChainOfCitationsGetsNoFalseMark(t *testing.T) {
+	t.Parallel()
 	r := newTextRig(t, 1)
 	r.must(`append{key:"facts/earlier" value:"1"}`)
 	r.must(`append{key:"findings/log" value:"1"}`)
@@ -250,6 +251,7 @@ func TestAnEarlierExecutionIsReadWholeOrAnswersCompacted(t *testing.T) {
 }
 
 func TestTheHistoryOfPhasesDoesNotFillABoardForGood(t *testing.T) {
+	t.Parallel()
 	r := newTextRig(t, 1)
 	r.set(func(s *boardpb.BoardSettings) { s.MaxBoardBytes = 60_000 })
 	r.definePhases("a", "b")
@@ -296,6 +298,7 @@ func TestCompactionFreesOldVersionsOfPhases(t *testing.T) {
 }
 
 func TestTheFileThatWasDeletedFirstIsForgottenFirst(t *testing.T) {
+	t.Parallel()
 	for level, forgotten := range map[uint32]uint64{1: 1, 2: 2} {
 		r := newTextRig(t, level)
 		r.set(func(s *boardpb.BoardSettings) { s.Files = &boardpb.FileSettings{AnyRate: true} })

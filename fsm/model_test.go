@@ -679,6 +679,7 @@ func (m *modelRun) compare(t *rapid.T) {
 }
 
 func TestRandomCommandsAgreeWithANaiveModel(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModelRun(t)
 		t.Repeat(m.actions())

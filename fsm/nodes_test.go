@@ -1,3 +1,5 @@
+//go:build long
+
 package fsm_test
 
 import (
@@ -285,6 +287,7 @@ func (s *stage) digestsAgree(first uint64) {
 }
 
 func TestT46OneNodeAndThreeGiveTheSameAnswersAndEvents(t *testing.T) {
+	t.Parallel()
 	var stories []*fsm.Story
 	for _, story := range fsm.Stories(t) {
 		if slices.ContainsFunc(story.Commands, func(c *boardpb.Command) bool { return c.GetRestorePart() != nil }) {

@@ -108,6 +108,7 @@ func events(t *rapid.T, b *state.Board, limit uint32) (out []string) {
 // A page looks at a bounded number of keys and events. Where nothing matches it says how
 // far it came, and the reader goes on from there.
 func TestWideSearchesEndAPageAndGoOn(t *testing.T) {
+	t.Parallel()
 	s := state.New()
 	schema, _ := state.CompileSchema(state.DefaultSettings().Namespaces)
 	s.CreateBoard("b", "inc", state.DefaultSettings(), schema)

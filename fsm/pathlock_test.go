@@ -146,6 +146,7 @@ func (w *lockWalk) check(before []*boardpb.PathLock) {
 }
 
 func TestRandomRequestsForLocksGetWhatANaiveModelGrants(t *testing.T) {
+	t.Parallel()
 	seen := map[string]int{}
 	for seed := range uint64(8) {
 		w := &lockWalk{queueRig: newRoomyQueue(t), dice: rand.New(rand.NewPCG(seed, 0)), seen: seen}

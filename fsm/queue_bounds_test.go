@@ -110,6 +110,7 @@ func TestAClaimFindsItsItemBehindAnyBacklog(t *testing.T) {
 }
 
 func TestClaimsStayRightWithMorePatternsThanTheBoardCaches(t *testing.T) {
+	t.Parallel()
 	r := newQueueRig(t)
 	for _, format := range []string{"claims/w%d-a", "claims/w%d-b"} {
 		for i, want := range r.postMany(4200, &boardpb.Item{Key: format}) {
@@ -133,6 +134,7 @@ func TestAClaimFindsItsItemAmongMoreDueDelaysThanOneEntryEnds(t *testing.T) {
 }
 
 func TestOneCompletionUnblocksAsManyDependentsAsAnItemMayHave(t *testing.T) {
+	t.Parallel()
 	n := state.MaxDependents
 	if RaceEnabled {
 		n = 1000
@@ -152,6 +154,7 @@ func TestOneCompletionUnblocksAsManyDependentsAsAnItemMayHave(t *testing.T) {
 }
 
 func TestAClaimNamesAsManyResultsAsAnItemMayNeed(t *testing.T) {
+	t.Parallel()
 	r := newQueueRig(t)
 	keys := r.postMany(state.MaxNeeds+1, &boardpb.Item{Key: "claims/part-%d"})
 	if got := r.run("enqueue claims/sum 1 needs=%s", strings.Join(keys, ",")); got.Code != boardpb.Code_CODE_BAD_REQUEST {
@@ -235,6 +238,7 @@ func TestALoopHearsOfEveryLeaseThatItLost(t *testing.T) {
 }
 
 func TestEndedLoopsGiveWayFromLevel2On(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	open := func() *boardpb.Command {
 		return on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{}}})

@@ -173,6 +173,7 @@ func workOf(t *testing.T, shape queueShape, held, ready int) uint64 {
 }
 
 func TestServingClaimsCostsTheItemsPlusTheGrants(t *testing.T) {
+	t.Parallel()
 	const items, waits = 4000, 1000
 	alone := workOf(t, fanOut{items: items}, 0, items)
 	for pattern, granted := range map[string]int{"claims/*": waits, "claims/*-%d": waits, "claims/other-%d*": 0} {

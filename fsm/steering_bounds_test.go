@@ -86,6 +86,7 @@ func TestACancelReachesAllDependentsInBoundedSteps(t *testing.T) {
 }
 
 func TestSteeringALongChainCostsLittleMoreForEachItem(t *testing.T) {
+	t.Parallel()
 	steps := func(n int) (all []int) {
 		r := newRoomyQueue(t)
 		chain := r.postChain(n)

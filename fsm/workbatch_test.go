@@ -251,6 +251,7 @@ func workDone(b *state.Board) string {
 }
 
 func TestABatchDoesWhatItsStepsDoOneByOne(t *testing.T) {
+	t.Parallel()
 	seen := map[string]int{}
 	for seed := range uint64(8) {
 		w := &batchTwins{t: t, dice: rand.New(rand.NewPCG(seed, 3)), batched: newTextRig(t, state.Level3), alone: newTextRig(t, state.Level3),

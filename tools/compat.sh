@@ -49,6 +49,9 @@ unpack() {
     edit "$other/go.sed" "$1"/cmd/raftboard/*_test.go
     edit "$other/python.sed" "$1"/client/python/tests/*.py
   done
+  # CI runs the Python tests of all releases at once. They reserve no ports, so each release gets a range of its own.
+  local cluster=$1/client/examples/faces/cluster.py first=$((10000 + 1000 * index))
+  [ ! -e "$cluster" ] || sed -i.orig "s/randrange(20_000, 32_000)/randrange($first, $first + 1000)/" "$cluster"
 }
 
 edit() {
@@ -59,18 +62,23 @@ build() { go build -C "$old" -buildvcs=false -o "$1" ./cmd/raftboard; }
 
 record() {
   mkdir "$1"
-  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off ./fsm -run '^TestCompatRecords' -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
+  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off -timeout 60m ./fsm -run '^TestCompatRecords' \
+    -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
 }
+
+describe_api() { (cd "$old" && apidiff -m -w "$1" raftboard); }
 
 check_api() {
   packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf
   # FILE is the strictest set of rules. Unlike WIRE_JSON it also notices a deleted RPC or message.
   buf breaking --against "$old" --config '{"version":"v2","modules":[{"path":".","excludes":["tools"]}],"breaking":{"use":["FILE"]}}'
 
-  go_tool apidiff 0.0.0-20261014143641-f0251eb4aa3e golang.org/x/exp/cmd/apidiff
-  (cd "$old" && apidiff -m -w "$scratch/old.api" raftboard)
+  local version=0.0.0-20261014143641-f0251eb4aa3e
+  go_tool apidiff $version golang.org/x/exp/cmd/apidiff
+  local old_api=$cache/api-$release-$version
+  once "$old_api" describe_api
   [ -e "$scratch/new.api" ] || apidiff -m -w "$scratch/new.api" raftboard
-  apidiff -m -incompatible "$scratch/old.api" "$scratch/new.api" >"$scratch/changes"
+  apidiff -m -incompatible "$old_api" "$scratch/new.api" >"$scratch/changes"
   # apidiff exits with 0 whatever it finds. MaxLevel is meant to rise.
   if grep -vE '^- \./fsm(/pb)?\.MaxLevel: value changed' "$scratch/changes"; then
     echo "these changes break programs written against $number: keep the old names and add new ones beside them" >&2
@@ -83,7 +91,7 @@ check_logs() {
   local recordings
   recordings=$cache/logs-$release-$(checksum "$testdata"/overlay/*/fsm "$testdata"/edits/*/recorder.sed)
   once "$recordings" record
-  COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 ./deploy/internal/compat/logs "$@"
+  COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 -timeout 60m ./deploy/internal/compat/logs "$@"
 }
 
 build_both() {
@@ -96,7 +104,7 @@ build_both() {
 check_behaviour() {
   build_both
   COMPAT_OLD_TREE=$old COMPAT_OLD_LEVEL=$(git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4) \
-    go test -vet=off -tags compat -count 1 ./deploy/internal/compat "$@"
+    go test -vet=off -tags compat -count 1 -parallel 6 -timeout 20m ./deploy/internal/compat "$@"
 }
 
 # The first release has neither an HTTP port nor a Python client.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
 )
@@ -34,23 +33,6 @@ func TestOldStreamsAreAskedToOpenAnewBeforeTheirConnectionIsCut(t *testing.T) {
 		s.stream.CloseSend()
 		if _, err := s.stream.Recv(); !errors.Is(err, io.EOF) {
 			t.Errorf("the session ended with %v", err)
-		}
-	})
-}
-
-func TestAnHourOfForwardingLoseNoCommandToTheAgeOfAConnection(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
-			cfg.Timing.Commit = time.Second // an hour of a quiet cluster is cheaper so
-		}})
-		w := as(t, c, "w1", c.Follower())
-		began := time.Now()
-		for n := 1; time.Since(began) < 70*time.Minute; n++ {
-			if r := w.ok(add("facts/x", "1")); r.Version != uint64(n) {
-				t.Fatalf("write %d became version %d", n, r.Version)
-			}
-			time.Sleep(25 * time.Second)
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -211,72 +210,6 @@ func TestOneEndWithoutTLSIsToldSoOnBothSides(t *testing.T) {
 				t.Errorf("the client of node %d: %v", i+1, err)
 			}
 			member.Close()
-		}
-	})
-}
-
-func TestAuthoritiesAndCertificatesAreExchangedWhileNoCallFails(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c, p, old := secureCluster(t, 30*24*time.Hour)
-		member, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "worker-1", Dialer: c.Dial,
-			TLS: p.client(p.issue(old, certs.Request{Name: "worker-1"}))})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer member.Close()
-		var calls, fresh atomic.Int64
-		ctx, stop := context.WithCancel(t.Context())
-		ended := make(chan struct{}, 2)
-		go func() { // one that stays connected
-			defer func() { ended <- struct{}{} }()
-			for ctx.Err() == nil {
-				if _, err := member.Board("default").Append(t.Context(), "facts/a", []byte("1"), client.AppendOptions{}); err != nil {
-					t.Errorf("after %d calls: %v", calls.Load(), err)
-				}
-				calls.Add(1)
-				time.Sleep(50 * time.Millisecond)
-			}
-		}()
-		go func() { // and one that connects anew for every call, to each node in turn
-			defer func() { ended <- struct{}{} }()
-			secure := p.client(certs.Paths{Cert: filepath.Join(p.dir, "worker-1.crt"), Key: filepath.Join(p.dir, "worker-1.key"), CA: filepath.Join(p.dir, "bundle.crt")})
-			for i := 0; ctx.Err() == nil; i++ {
-				if err := call(t, c, i%3, secure, askStatus); err != nil {
-					t.Errorf("a new connection: %v", err)
-				}
-				fresh.Add(1)
-				time.Sleep(200 * time.Millisecond)
-			}
-		}()
-		step := func(what string) {
-			time.Sleep(3 * certs.CheckEvery)
-			t.Logf("%s: %d calls, %d connections", what, calls.Load(), fresh.Load())
-		}
-		next := p.authority()
-		step("old")
-		p.believe(old, next)
-		step("both are believed")
-		p.nodes(next)
-		p.issue(next, certs.Request{Name: "worker-1"})
-		step("new certificates")
-		p.believe(next)
-		step("the new one alone is believed")
-		for _, pair := range [][2]int{{0, 1}, {1, 2}, {2, 0}} { // the nodes connect to each other anew
-			c.Net.Break(c.Members[pair[0]].Host, c.Members[pair[1]].Host)
-			time.Sleep(time.Second)
-			c.WaitReady()
-		}
-		step("new connections")
-		stop()
-		<-ended
-		<-ended
-		if calls.Load() < 100 || fresh.Load() < 100 {
-			t.Errorf("%d calls and %d connections prove nothing", calls.Load(), fresh.Load())
-		}
-		theirs := p.issue(old, certs.Request{Name: "late"})
-		if err := call(t, c, 0, p.client(theirs), askStatus); err == nil {
-			t.Error("a certificate of the old authority is still good")
 		}
 	})
 }

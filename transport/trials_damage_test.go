@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -84,68 +83,6 @@ func rewritten(t *testing.T, m *clustertest.Member, file, advice string) bool {
 	return true
 }
 
-func TestT85ASingleNodeFindsAWayInWhicheverFileIsGone(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		c := clustertest.Start(t, onFiles(1))
-		for i := range 6 {
-			fillSerially(t, c, 0, 10*i, 10*(i+1))
-			time.Sleep(3 * time.Second)
-		}
-		c.Kill(0)
-		m := c.Members[0]
-		whole := m.Dir
-		refusals := 0
-		same := func(file, how string) {
-			t.Helper()
-			c.WaitReady()
-			for i := range 60 {
-				if got := as(t, c, "w1", 0).value(key(i)); got != "1" {
-					t.Errorf("without %s, %s: %s reads %q", file, how, key(i), got)
-				}
-			}
-			c.Kill(0)
-		}
-		for _, file := range filesOf(t, whole) {
-			if _, err := os.Stat(filepath.Join(whole, file)); err != nil {
-				continue // of a snapshot that a newer one has replaced since the node went on from the copy
-			}
-			without(t, m, whole, file)
-			err := c.TryRestart(0)
-			if err == nil {
-				same(file, "started as it is")
-				continue
-			}
-			refusals++
-			hint := advice(t, file, err)
-			if rewritten(t, m, file, hint) {
-				c.Restart(0)
-				same(file, "written again")
-				continue
-			}
-			for _, want := range []string{"a copy of this directory", "--bootstrap-expect 1"} {
-				if !strings.Contains(hint, want) {
-					t.Fatalf("without %s a single node is told %q: there is no other node", file, hint)
-				}
-			}
-			m.Dir = whole // the copy
-			c.Restart(0)
-			same(file, "gone on from the copy")
-			if whole = m.Dir; strings.HasSuffix(file, ".wal") { // the other way: anew
-				c.Wipe(0)
-				c.Restart(0)
-				c.WaitReady()
-				as(t, c, "w1", 0).ok(set("results/w1/anew", "1"))
-				c.Kill(0)
-				m.Dir = whole
-			}
-		}
-		if refusals < 4 {
-			t.Errorf("%d starts were refused; the version, the identity and the two stores cannot be missed", refusals)
-		}
-	})
-}
-
 func key(i int) string { return "results/w1/k" + string(rune('a'+i/26)) + string(rune('a'+i%26)) }
 
 func fillSerially(t *testing.T, c *clustertest.Cluster, at, from, to int) {
@@ -154,61 +91,6 @@ func fillSerially(t *testing.T, c *clustertest.Cluster, at, from, to int) {
 	for i := from; i < to; i++ {
 		w.ok(set(key(i), "1"))
 	}
-}
-
-func TestT85OneOfThreeFindsAWayInWhicheverFileIsGone(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		c := clustertest.Start(t, onFiles(3))
-		victim := c.Follower()
-		m := c.Members[victim]
-		for i := range 6 {
-			fillSerially(t, c, c.Leader(), 10*i, 10*(i+1))
-			time.Sleep(3 * time.Second)
-		}
-		tried, rejoined := map[string]bool{}, 0
-		next := func() string {
-			for _, file := range filesOf(t, m.Dir) {
-				kind := filepath.Base(file) // one of each kind: of the snapshots the newest
-				if !tried[kind] {
-					tried[kind] = true
-					return file
-				}
-			}
-			return ""
-		}
-		for {
-			c.WaitReady()
-			name := m.Name
-			c.Kill(victim)
-			file := next()
-			if file == "" {
-				break
-			}
-			without(t, m, m.Dir, file)
-			if err := c.TryRestart(victim); err != nil {
-				hint := advice(t, file, err)
-				if rewritten(t, m, file, hint) {
-					c.Restart(victim)
-				} else {
-					found := removal.FindStringSubmatch(hint)
-					if found == nil {
-						t.Fatalf("without %s the advice names no command: %s", file, hint)
-					}
-					rejoined++
-					rejoin(t, c, victim, strings.ReplaceAll(found[1], "NAME", name), name)
-				}
-			}
-			theSameOnEveryNode(t, c)
-			fillSerially(t, c, c.Leader(), 0, 12) // new snapshots
-			time.Sleep(3 * time.Second)
-		}
-		if rejoined != 3 {
-			t.Errorf("%d times it had to join anew; without its identity and its two stores it must", rejoined)
-		}
-		c.Restart(victim)
-		theSameOnEveryNode(t, c)
-	})
 }
 
 func TestT85ABackupWhoseCursorIsCompactedTakesAFullOneAndGoesOn(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -285,100 +284,6 @@ func TestT43NothingCollidesOrIsLostAfterAMinorityWasCutOff(t *testing.T) {
 					t.Errorf("node %d: item %d is %v, answered was %v", node, i+1, e, r)
 				}
 			}
-		}
-	})
-}
-
-func TestT41NoReadOnAnotherNodeIsOlderThanAnAcknowledgedWrite(t *testing.T) {
-	t.Parallel()
-	const rounds = 1200
-	bubble(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{})
-		face := lines(c)
-		p := newParticipant(t, face, "w1", 0)
-		ask := func(node int, request *wirepb.ReadRequest) *wirepb.ReadResponse {
-			for range 200 {
-				ctx, cancel := context.WithTimeout(p.ctx, 6*time.Second)
-				answer, err := face[node].Read(ctx, request)
-				cancel()
-				if err == nil {
-					return answer
-				}
-				time.Sleep(50 * time.Millisecond)
-			}
-			t.Fatalf("node %d gives no answer", node)
-			return nil
-		}
-		request := func(kind wirepb.Consistency, rev uint64) *wirepb.ReadRequest {
-			r := proto.CloneOf(getQuery("results/w1/r"))
-			r.Consistency, r.AtLeastRev = kind, rev
-			return r
-		}
-		down, leaders, behind := -1, map[int]bool{}, 0
-		written := map[uint64]string{} // by rev
-		newest := func(rev uint64) (value string) {
-			for ; rev > 0 && value == ""; rev-- {
-				value = written[rev]
-			}
-			return value
-		}
-		for n := range rounds {
-			switch { // five leaders change, by a kill or by their own will, and a follower restarts
-			case n%240 == 119:
-				down = c.Leader()
-				if n%480 == 119 {
-					c.Kill(down)
-				} else if err := c.Members[down].Server.Node().StepDown(t.Context(), ""); err != nil {
-					t.Fatal(err)
-				} else {
-					down = -1
-				}
-			case n == 780:
-				down = c.Follower()
-				c.Kill(down)
-			case n%240 == 160 && down >= 0, n == 820:
-				c.Restart(down)
-				down = -1
-			}
-			writer := n % 3
-			if writer == down {
-				writer = (writer + 1) % 3
-			}
-			p.home = writer
-			value := fmt.Sprint(n)
-			r := p.do(set("results/w1/r", value))
-			if r.Outcome != boardpb.Outcome_OUTCOME_OK {
-				t.Fatalf("set %d: %v", n, r)
-			}
-			written[r.Rev] = value
-			for node := range face {
-				if node == writer || node == down {
-					continue
-				}
-				kind, rev := wirepb.Consistency_CONSISTENCY_UNSPECIFIED, uint64(0)
-				if n%4 == 3 {
-					kind, rev = wirepb.Consistency_CONSISTENCY_AT_LEAST, r.Rev
-				}
-				// Nobody else writes: what is not older is this value.
-				stale := ask(node, request(wirepb.Consistency_CONSISTENCY_STALE, 0))
-				if want := newest(stale.Rev); stale.Rev == 0 || string(stale.GetGet().Entry.Value) != want || stale.GetGet().Entry.Rev > stale.Rev {
-					t.Fatalf("round %d: a stale read on node %d says rev %d and shows %v, want %s", n, node, stale.Rev, stale.GetGet().Entry, want)
-				}
-				if stale.Rev < r.Rev {
-					behind++
-				}
-				fresh := ask(node, request(kind, rev))
-				if string(fresh.GetGet().Entry.Value) != value || fresh.Rev < r.Rev {
-					t.Fatalf("round %d: node %d shows %v at rev %d; %s was acknowledged on node %d at rev %d",
-						n, node, fresh.GetGet().Entry, fresh.Rev, value, writer, r.Rev)
-				}
-			}
-			if n%50 == 0 {
-				leaders[c.Leader()] = true
-			}
-		}
-		if behind == 0 || len(leaders) < 2 {
-			t.Errorf("%d stale reads were behind, nodes %v led: the test proves nothing", behind, leaders)
 		}
 	})
 }

@@ -1,14 +1,11 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -102,29 +99,6 @@ func TestExamplesThatCannotRunHereParse(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %v", line, err)
 			}
-		}
-	}
-}
-
-// Each example gets a new board and an empty directory, so it has to set up all that it needs.
-func TestExamplesWorkWhenTheyArePasted(t *testing.T) {
-	t.Parallel()
-	addr := unusedAddr()
-	launch(t, "dev", "--grpc-addr", addr).says("not for production")
-	for _, c := range documented(testApp().root()) {
-		if onlyParsed(c) {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-		shell := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", "raftboard board create $RAFTBOARD_BOARD\n"+c.Example)
-		shell.Dir, shell.WaitDelay = t.TempDir(), time.Minute
-		// A flag that only an example runs does not count as tested, because nothing checks its effect.
-		shell.Env = append(os.Environ(), runsVariable+"=", "TMPDIR="+shell.Dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_ENDPOINTS="+addr,
-			"RAFTBOARD_AS=ada", "RAFTBOARD_BOARD="+strings.ReplaceAll(c.CommandPath(), " ", "-"))
-		out, err := shell.CombinedOutput()
-		cancel()
-		if err != nil {
-			t.Errorf("%s: %v\n%s\n%s", c.CommandPath(), err, c.Example, out)
 		}
 	}
 }

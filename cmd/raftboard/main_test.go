@@ -40,6 +40,7 @@ func TestTranscripts(t *testing.T) {
 		Deadline:            time.Now().Add(8 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
+			env.Setenv("GOGC", "400") // otherwise each of thousands of commands collects garbage while it starts
 			env.Setenv(runsVariable, os.Getenv(runsVariable))
 			env.Values[lastServer{}] = new(child)
 			env.Setenv("TMPDIR", env.WorkDir)

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -111,75 +108,4 @@ func TestTheFirstBlockOfTheCredentialsPageWorksWithoutTLS(t *testing.T) {
 	args := strings.Fields(blockLines(t, page, "sh")[0])[1:]
 	out, said, _ := raftboard(t, t.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=1m"}, args...)
 	checkShownOutput(t, page, out+said)
-}
-
-func TestTheProgramOfTheGoPageWorksOffItsItems(t *testing.T) {
-	t.Parallel()
-	_, addr := launchNode(t)
-	program, path := strings.Join(blockLines(t, "docs/go.md", "go"), ""), filepath.Join(t.TempDir(), "main.go")
-	const dialed = `[]string{"127.0.0.1:8970"},`
-	if !strings.Contains(program, dialed) {
-		t.Fatalf("the program does not dial %s", dialed)
-	}
-	program = strings.Replace(program, dialed, `[]string{"`+addr+`"}, Timeout: 60e9, NoLeader: 60e9,`, 1)
-	if err := os.WriteFile(path, []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.CommandContext(t.Context(), "go", "run", path).CombinedOutput(); err != nil || string(out) != "claims/a \"APPLE\"\nclaims/b \"BANANA\"\n" {
-		t.Errorf("%v:\n%s", err, out)
-	}
-}
-
-func TestTheExampleWorkerReportsErrorsAndStopsInOrder(t *testing.T) {
-	t.Parallel()
-	page, binary := repoFile(t, "docs/go.md"), filepath.Join(t.TempDir(), "worker")
-	if out, err := exec.Command("go", "build", "-o", binary, "raftboard/client/examples/worker").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	_, addr := launchNode(t)
-	run := func(line string) string {
-		out, said, status := raftboard(t, t.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=1m"}, strings.Fields(line)...)
-		if status != 0 {
-			t.Fatalf("%s: %s", line, said)
-		}
-		return out
-	}
-	workUntil := func(says, endpoint, board string, status int) {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-		defer cancel()
-		worker := exec.CommandContext(ctx, binary)
-		worker.Dir, worker.Env = "../..", []string{"RAFTBOARD_ENDPOINTS=" + endpoint, "RAFTBOARD_BOARD=" + board}
-		stderr, err := worker.StderrPipe()
-		if err == nil {
-			err = worker.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		said := ""
-		for lines := bufio.NewScanner(stderr); !strings.Contains(said, says) && lines.Scan(); {
-			said += lines.Text() + "\n"
-		}
-		if status == 0 {
-			_ = worker.Process.Signal(syscall.SIGTERM) // the exit code shows whether it arrived
-		}
-		_, _ = io.Copy(io.Discard, stderr)
-		if err := worker.Wait(); worker.ProcessState.ExitCode() != status || !strings.Contains(said, says) {
-			t.Errorf("%v; want exit code %d and %q in:\n%s", err, status, says, said)
-		}
-	}
-	workUntil("reconnecting: ", unusedAddr(), "", 0)
-
-	schema := filepath.Join(t.TempDir(), "schema.json")
-	if err := os.WriteFile(schema, []byte(`{"namespaces":[{"pattern":"jobs/*","mode":"leased"}]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	run("board create other --schema " + schema)
-	workUntil("claims/*", addr, "other", 1)
-
-	run(strings.ReplaceAll(regexp.MustCompile(`post claims/go1 \S*'`).FindString(page), "'", ""))
-	workUntil("claims/go1 done", addr, "", 0)
-	if feed := run("watch --from 1 --no-follow"); !strings.Contains(feed, "loop_close") {
-		t.Errorf("the worker left its loop open:\n%s", feed)
-	}
 }

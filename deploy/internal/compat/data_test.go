@@ -56,6 +56,7 @@ func (c *cluster) wantRecords(when string, want []string) {
 }
 
 func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{"wal", "boltdb"} {
 		for _, snapshots := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s,snapshots=%v", store, snapshots), func(t *testing.T) {
@@ -98,6 +99,7 @@ func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
 
 // No snapshot shows the level here, so the released binary must stop at an entry of the log.
 func TestTheReleasedBinaryStopsAtTheRiseInALog(t *testing.T) {
+	t.Parallel()
 	for name, flags := range map[string][]string{"founded at the highest level": nil, "risen from level 1": {holdAt(1)}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -8,6 +8,7 @@ import (
 )
 
 func TestReleasedDataIsRecoveredForBothBinaries(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{"wal", "boltdb"} {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()

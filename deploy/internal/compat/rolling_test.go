@@ -18,6 +18,7 @@ import (
 )
 
 func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
+	t.Parallel()
 	// With a short log, a node that was away catches up from a snapshot of the other binary.
 	c := startCluster(t, 3, oldBinary, "--snapshot-threshold=32", "--trailing-logs=8", "--snapshot-interval=200ms")
 	l := startLoad(c)

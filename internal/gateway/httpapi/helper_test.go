@@ -26,6 +26,7 @@ import (
 
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/internal/gateway/httpapi"
+	"raftboard/internal/testgc"
 	"raftboard/transport/clustertest"
 )
 
@@ -46,6 +47,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("FAIL: /openapi.json:", err)
 		os.Exit(1)
 	}
+	testgc.Relax()
 	status := m.Run()
 	filtered := slices.ContainsFunc([]string{"test.run", "test.skip", "test.list", "test.fuzz"},
 		func(name string) bool { return flag.Lookup(name).Value.String() != "" })

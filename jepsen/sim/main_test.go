@@ -1,0 +1,12 @@
+package sim_test
+
+import (
+	"testing"
+
+	"raftboard/internal/testgc"
+)
+
+func TestMain(m *testing.M) {
+	testgc.Relax()
+	m.Run()
+}
