@@ -316,31 +316,10 @@ func (d *Dir) write(name string, content []byte) error {
 
 // ReplaceFile puts content at path so that a crash leaves the old file or the new one. Owner and mode stay.
 func ReplaceFile(path string, content []byte) error {
-	tmp := path + ".tmp"
-	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) { // another user may have left it
-		return err
-	}
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, platform.Inherit(f, path), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(tmp, path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
+	return platform.WholeFile{Path: path, Temp: path + ".tmp", Fill: platform.FillInPlaceOf(path, content)}.Write()
 }
 
-func syncDir(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func syncDir(path string) error { return platform.SyncDir(path) }
 
 // NewID makes a random UUID (version 4): a node's id, which is also its raft address, or a cluster's.
 func NewID() (string, error) {

@@ -128,7 +128,7 @@ func (s Store) Save(p Profile, authorities []byte, token string) (Profile, error
 		return p, err
 	}
 	p.Dir, p.Version, p.Changed = at.Dir, version, time.Now()
-	if err := os.MkdirAll(p.Dir, 0o700); err != nil {
+	if err := platform.MakeDirs(p.Dir, 0o700); err != nil {
 		return p, err
 	}
 	_ = os.Chmod(p.Dir, 0o700) // it may have existed; some file systems have no modes
@@ -190,7 +190,7 @@ func (p Profile) Age() time.Duration {
 
 // Writable tells whether Readdress can succeed, which it cannot in a read-only home or a mounted secret.
 func (p Profile) Writable() bool {
-	f, err := os.CreateTemp(p.Dir, temporaryName)
+	f, err := os.CreateTemp(p.Dir, ".new-*")
 	return err == nil && errors.Join(f.Close(), os.Remove(f.Name())) == nil
 }
 
@@ -216,22 +216,14 @@ func (p Profile) writeSettings() error {
 	return replaceFile(filepath.Join(p.Dir, settingsFile), append(text, '\n'))
 }
 
-const temporaryName = ".new-*"
-
 // replaceFile keeps the file's owner, so that a command under sudo does not lock the user out.
 func replaceFile(path string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), temporaryName)
-	if err != nil {
+	return platform.WholeFile{Path: path, Fill: func(f *os.File) error {
+		if err := platform.Inherit(f, path); err != nil {
+			return err
+		}
+		_ = f.Chmod(0o600) // in place of an inherited mode; some file systems have no modes
+		_, err := f.Write(data)
 		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }()
-	err = platform.Inherit(f, path)
-	_ = f.Chmod(0o600) // in place of an inherited mode; some file systems have no modes
-	if err == nil {
-		_, err = f.Write(data)
-	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	}}.Write()
 }

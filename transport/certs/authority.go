@@ -197,7 +197,7 @@ const AuthorityName = "ca"
 // and keeps its owner and mode.
 func (p Pair) Write(dir, name string, replace bool) (Paths, error) {
 	at := Paths{Cert: filepath.Join(dir, name+".crt"), Key: filepath.Join(dir, name+".key")}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := platform.MakeDirs(dir, 0o755); err != nil {
 		return at, err
 	}
 	for _, path := range []string{at.Cert, at.Key} { // both before either
@@ -212,27 +212,11 @@ func (p Pair) Write(dir, name string, replace bool) (Paths, error) {
 }
 
 func write(path string, text []byte, mode fs.FileMode, replace bool) error {
-	into := path
+	file := platform.WholeFile{Path: path, Mode: mode, Fill: platform.FillInPlaceOf(path, text)}
 	if replace {
-		into += ".new"
-		if err := os.Remove(into); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a run that was interrupted
-			return err
-		}
-	}
-	f, err := os.OpenFile(into, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	if replace {
-		err = platform.Inherit(f, path)
+		file.Temp = path + ".new"
 	} else {
-		err = platform.GiveToDirectoryOwner(filepath.Dir(path), filepath.Base(path))
+		file.Publish = platform.PublishNew
 	}
-	if err == nil {
-		_, err = f.Write(text)
-	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil || !replace {
-		return err
-	}
-	return os.Rename(into, path)
+	return file.Write()
 }

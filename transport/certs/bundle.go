@@ -1,13 +1,14 @@
 package certs
 
 import (
-	"os"
 	"path/filepath"
+
+	"raftboard/internal/platform"
 )
 
 // WriteBundle writes a file that trusts only this authority. The key is not in it.
 func (a *Authority) WriteBundle(path string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := platform.MakeDirs(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
 	return write(path, a.Cert, 0o644, true)

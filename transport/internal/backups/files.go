@@ -16,6 +16,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/platform"
 )
 
 const (
@@ -135,7 +136,7 @@ func (s *Schedule) prune(older []file) (remain int, err error) {
 
 // Prepare makes the directory, and proves that this process can write there.
 func Prepare(dir string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := platform.MakeDirs(dir, 0o700); err != nil {
 		return err
 	}
 	probe, err := os.CreateTemp(dir, namePrefix+"*.tmp")

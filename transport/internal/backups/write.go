@@ -22,42 +22,37 @@ var errNoRoom = errors.New("there is no room for it") // constant: a sentinel
 
 // write stores the node's state. The file gets its name only after it has been synced and read back.
 func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file, error) {
-	if err := os.MkdirAll(s.Dir, 0o700); err != nil { // somebody may have removed it to make room
+	if err := platform.MakeDirs(s.Dir, 0o700); err != nil { // somebody may have removed it to make room
 		return file{}, err
 	}
 	temp := s.tempPath()
-	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // before the room is measured
 		return file{}, err
 	}
 	if err := s.checkRoom(src, src.StateBytes()); err != nil {
 		return file{}, err
 	}
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	made := file{name: s.nameAt(taken), taken: taken}
+	fill := func(f *os.File) error {
+		w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, stepBytes) }}
+		if err := src.WriteSnapshot(w); err != nil {
+			return err
+		}
+		made.bytes = w.written
+		return platform.Inherit(f, s.path(made.name))
+	}
+	check := func(temp string) error {
+		header, err := read(ctx, temp, fsm.VerifySnapshot)
+		if err != nil {
+			return fmt.Errorf("the new file did not pass its check: %w", err)
+		}
+		made.index = header.Applied
+		return nil
+	}
+	if err := (platform.WholeFile{Path: s.path(made.name), Temp: temp, Fill: fill, Check: check}).Write(); err != nil {
 		return file{}, err
 	}
-	defer func() { _ = os.Remove(temp) }() // after the rename there is none, and the next backup tries again
-	w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, stepBytes) }}
-	err = src.WriteSnapshot(w)
-	if err == nil {
-		err = errors.Join(platform.Inherit(f, s.path(s.nameAt(taken))), f.Sync())
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return file{}, err
-	}
-	header, err := read(ctx, temp, fsm.VerifySnapshot)
-	if err != nil {
-		return file{}, fmt.Errorf("the new file did not pass its check: %w", err)
-	}
-	made := file{name: s.nameAt(taken), taken: taken, index: header.Applied, bytes: w.written}
-	if err := os.Rename(temp, s.path(made.name)); err != nil {
-		return file{}, err
-	}
-	dir, err := os.Open(s.Dir)
-	if err != nil {
-		return file{}, err
-	}
-	return made, errors.Join(dir.Sync(), dir.Close())
+	return made, nil
 }
 
 // checkRoom refuses to write bytes that would bring the node near the point where it refuses writes. It assumes that

@@ -100,7 +100,7 @@ func (s Store) Found(r Record) error {
 
 // Install stores an authority. Its key comes last, so a start that was cut short begins again.
 func (s Store) Install(r Record, authority certs.Pair) error {
-	if err := os.MkdirAll(s.Dir(), 0o700); err != nil {
+	if err := platform.MakeDirs(s.Dir(), 0o700); err != nil {
 		return err
 	}
 	// The files then get that owner too, so the node's own user can start after root has.

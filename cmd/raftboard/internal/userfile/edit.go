@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/platform"
 )
 
 // Edit replaces the text of a user's file in one step, or creates the file and its directory. It follows a symbolic
@@ -33,11 +34,11 @@ func Edit(path string, edit func(text string) (string, error)) (changed bool, er
 	if err != nil || text == string(old) {
 		return false, err
 	}
-	if err := os.MkdirAll(filepath.Dir(target), 0o777); err != nil {
+	if err := platform.MakeDirs(filepath.Dir(target), 0o777); err != nil {
 		return false, cannotCreate(path, err)
 	}
 	content := Content{Write: func(w io.Writer) error { _, err := io.WriteString(w, text); return err }}
-	return true, writeBeside(target, content, func(temp string) error {
+	return true, writeBeside(target, content, func(temp, target string) error {
 		if err := os.Chmod(temp, mode); err != nil {
 			return err
 		}

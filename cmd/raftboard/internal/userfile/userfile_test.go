@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/platform"
 )
 
 func writing(text string) func(io.Writer) error {
@@ -30,17 +30,16 @@ func wantOnlyFile(t *testing.T, path, want string) {
 }
 
 func TestCreateNeedsNoHardLinksAndReplacesNothing(t *testing.T) {
-	exFAT := func(string, string) error { return syscall.EPERM }
-	for _, link := range []func(string, string) error{os.Link, exFAT} {
+	for _, publish := range []func(string, string) error{platform.PublishNew, platform.ReserveAndRename} {
 		path := filepath.Join(t.TempDir(), "file")
-		if err := create(path, "", Content{Write: writing("ours")}, link); err != nil {
+		if err := create(path, "", Content{Write: writing("ours")}, publish); err != nil {
 			t.Fatal(err)
 		}
 		wantOnlyFile(t, path, "ours")
 
 		path = filepath.Join(t.TempDir(), "file")
 		meanwhile := func(io.Reader) error { return os.WriteFile(path, []byte("theirs"), 0o600) }
-		if err := create(path, "", Content{Write: writing("ours"), Check: meanwhile}, link); !strings.Contains(fmt.Sprint(err), "exists already") {
+		if err := create(path, "", Content{Write: writing("ours"), Check: meanwhile}, publish); !strings.Contains(fmt.Sprint(err), "exists already") {
 			t.Errorf("a name that was taken meanwhile: %v", err)
 		}
 		wantOnlyFile(t, path, "theirs")

@@ -8,11 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"runtime"
-	"syscall"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/platform"
 )
 
 const nameHint = "give another file name"
@@ -43,18 +41,16 @@ func Stream(w io.Writer, c Content) error {
 }
 
 // Create writes a new file. The text ifTaken ends the hint for a name that exists already.
-func Create(path, ifTaken string, c Content) error { return create(path, ifTaken, c, os.Link) }
+func Create(path, ifTaken string, c Content) error {
+	return create(path, ifTaken, c, platform.PublishNew)
+}
 
-func create(path, ifTaken string, c Content, link func(from, to string) error) error {
+func create(path, ifTaken string, c Content, publish func(temp, path string) error) error {
 	if err := Absent(path, ifTaken); err != nil {
 		return err
 	}
-	return writeBeside(path, c, func(temp string) error {
-		err := link(temp, path) // unlike a rename, a link never replaces a file
-		if err != nil {
-			err = reserveAndRename(temp, path) // exFAT, SMB and many FUSE file systems have no links
-		}
-		if err != nil {
+	return writeBeside(path, c, func(temp, path string) error {
+		if err := publish(temp, path); err != nil {
 			return cmp.Or(Absent(path, ifTaken), cannotCreate(path, err))
 		}
 		return nil
@@ -64,7 +60,7 @@ func create(path, ifTaken string, c Content, link func(from, to string) error) e
 // Replace writes a newer version of a file that this command has created. After a failure, the older
 // version is still there.
 func Replace(path string, c Content) error {
-	return writeBeside(path, c, func(temp string) error { return os.Rename(temp, path) })
+	return writeBeside(path, c, os.Rename)
 }
 
 // Absent refuses a name that is taken or unusable.
@@ -93,23 +89,19 @@ func cannotCreate(path string, err error) error {
 }
 
 // writeBeside fills a temporary file in the directory of path, and lets publish give it its name.
-func writeBeside(path string, c Content, publish func(temp string) error) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".raftboard-*")
-	if err != nil {
+func writeBeside(path string, c Content, publish func(temp, path string) error) error {
+	temp, created := platform.TempBeside(path), false
+	err := platform.WholeFile{Path: path, Temp: temp, Publish: publish, Fill: func(f *os.File) error {
+		created = true
+		return fill(f, c)
+	}}.Write()
+	if !created {
 		return cannotCreate(path, err)
 	}
-	defer func() { _ = os.Remove(f.Name()) }()
-	err = cmp.Or(fill(f, c), f.Close()) // Windows cannot rename an open file
-	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == f.Name() {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == temp {
 		return fmt.Errorf("cannot write %s: %w", path, failed.Err)
 	}
-	if err != nil {
-		return err
-	}
-	if err := publish(f.Name()); err != nil {
-		return err
-	}
-	return syncDirectory(filepath.Dir(path))
+	return err
 }
 
 func fill(f *os.File, c Content) error {
@@ -117,40 +109,11 @@ func fill(f *os.File, c Content) error {
 	if err := c.Write(w); err != nil {
 		return err
 	}
-	if err := cmp.Or(w.Flush(), f.Sync()); err != nil || c.Check == nil {
+	if err := w.Flush(); err != nil || c.Check == nil {
 		return err
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
 	return c.Check(f)
-}
-
-// reserveAndRename takes the name with an empty file first, so that the rename replaces only that.
-func reserveAndRename(temp, path string) error {
-	empty, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_ = empty.Close()
-	if err = os.Rename(temp, path); err != nil {
-		_ = os.Remove(path)
-	}
-	return err
-}
-
-// syncDirectory makes the name of a new file survive a power failure, where the system offers that.
-func syncDirectory(path string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	err = cmp.Or(dir.Sync(), dir.Close())
-	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		return nil
-	}
-	return err
 }

@@ -1,0 +1,134 @@
+package platform
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+)
+
+// WholeFile is a file that gets its name only when all of it is on the disk, so a crash leaves the old file or the new one.
+type WholeFile struct {
+	Path string
+	Mode fs.FileMode // before the umask; 0 means 0600
+	Fill func(*os.File) error
+
+	// Temp is where the file is written, by default under a random name beside Path. A file with a single writer
+	// should have a fixed one, so that the next write removes what a crash has left.
+	Temp string
+	// Check may read the closed file and refuse it.
+	Check func(temp string) error
+	// Publish gives the file its name. The default is os.Rename.
+	Publish func(temp, path string) error
+}
+
+// Write fills, syncs, checks and publishes the file, and then syncs its directory.
+func (w WholeFile) Write() error {
+	dir := filepath.Dir(w.Path)
+	temp := cmp.Or(w.Temp, TempBeside(w.Path))
+	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // another user may have left it
+		return err
+	}
+	f, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_EXCL, cmp.Or(w.Mode, 0o600))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(temp) }() // after a rename there is none
+	if err = w.Fill(f); err == nil {
+		err = f.Sync()
+	}
+	if err = cmp.Or(err, f.Close()); err == nil && w.Check != nil { // Windows cannot rename an open file
+		err = w.Check(temp)
+	}
+	if err != nil {
+		return err
+	}
+	if w.Publish == nil {
+		w.Publish = os.Rename
+	}
+	if err := w.Publish(temp, w.Path); err != nil {
+		return err
+	}
+	return syncDirIfPossible(dir)
+}
+
+// TempBeside makes up a name in the directory of path.
+func TempBeside(path string) string {
+	return filepath.Join(filepath.Dir(path), ".raftboard-"+rand.Text())
+}
+
+// FillInPlaceOf returns a Fill that writes content, and takes the owner and mode of the file at path as Inherit does.
+func FillInPlaceOf(path string, content []byte) func(*os.File) error {
+	return func(f *os.File) error {
+		if err := Inherit(f, path); err != nil {
+			return err
+		}
+		_, err := f.Write(content)
+		return err
+	}
+}
+
+// PublishNew is a Publish that fails with fs.ErrExist if the name is taken.
+func PublishNew(temp, path string) error {
+	if os.Link(temp, path) == nil { // unlike a rename, a link never replaces a file
+		return nil
+	}
+	return ReserveAndRename(temp, path)
+}
+
+// ReserveAndRename is PublishNew for exFAT, SMB and the many FUSE file systems without links. It takes the name with an
+// empty file first, so that the rename replaces only that.
+func ReserveAndRename(temp, path string) error {
+	empty, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_ = empty.Close()
+	if err = os.Rename(temp, path); err != nil {
+		_ = os.Remove(path)
+	}
+	return err
+}
+
+// MakeDirs is os.MkdirAll for directories that must survive a power failure along with their files.
+func MakeDirs(path string, mode fs.FileMode) error {
+	var parents []string
+	for dir := filepath.Clean(path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(dir); err == nil {
+			break
+		}
+		parents = append(parents, filepath.Dir(dir))
+	}
+	err := os.MkdirAll(path, mode)
+	for _, parent := range parents {
+		if err == nil {
+			err = syncDirIfPossible(parent)
+		}
+	}
+	return err
+}
+
+// SyncDir makes the names in a directory survive a power failure.
+func SyncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// syncDirIfPossible accepts a system that cannot sync directories, and a directory that the user may write but not read.
+func syncDirIfPossible(path string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	err := SyncDir(path)
+	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
+		return nil
+	}
+	return err
+}
