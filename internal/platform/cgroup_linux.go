@@ -20,20 +20,29 @@ func cgroupLimit(root fs.FS) (limit uint64) {
 		}
 		kind, files := "cgroup2", []string{"memory.max", "memory.high"}
 		if hasMemory(group[1]) {
-			kind, files = "cgroup", []string{"memory.limit_in_bytes"}
+			kind, files = "cgroup", []string{"memory.limit_in_bytes", "memory.stat"}
 		} else if group[1] != "" {
 			continue
 		}
 		for _, dir := range cgroupDirs(string(mounts), kind, group[2]) {
 			for _, file := range files {
 				text, _ := fs.ReadFile(root, path.Join(".", dir, file)) // the top group has no limit
-				if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil && (limit == 0 || n < limit) {
+				if n, err := limitIn(file, string(text)); err == nil && (limit == 0 || n < limit) {
 					limit = n
 				}
 			}
 		}
 	}
 	return limit
+}
+
+// limitIn reads the limit in a group's file. In version 1, memory.stat also knows the groups that a container cannot see.
+func limitIn(file, text string) (uint64, error) {
+	if file == "memory.stat" {
+		_, text, _ = strings.Cut(text, "hierarchical_memory_limit ")
+		text, _, _ = strings.Cut(text, "\n")
+	}
+	return strconv.ParseUint(strings.TrimSpace(text), 10, 64)
 }
 
 // cgroupDirs lists the directories of a group and of those above it, as far as they are mounted. A container
