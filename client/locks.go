@@ -9,7 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/workpath"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -18,6 +21,7 @@ type LockOptions struct {
 	Duration time.Duration     // how long the lock outlives its last renewal; 0: 60 s
 	Wait     time.Duration     // how long to wait in line; at most MaxWait
 	For      *boardpb.LeaseRef // instead of a Duration: the lock ends with this lease of the loop
+	Literal  bool              // do not look for symbolic links
 }
 
 // Lock is a grant of paths to a loop. The client renews it as it renews a [Lease].
@@ -32,13 +36,18 @@ type Lock struct {
 // Lock takes paths, all or none. A path is any text, and covers what is below it. If the Lock is nil, the outcome is
 // held, timeout, or not_ready for a wait that would be a deadlock, and Result.Locks lists what is in the way.
 //
+// If the program runs in a Git work tree, and a path from its top leads through a symbolic link, Lock takes the target too.
+//
 // A loop may lock what it holds already. The board does not count that, so the first Unlock ends the lock.
 // When ctx ends, the client stops renewing the lock. The cluster must be at feature level 3.
 func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Lock, *boardpb.Result, error) {
 	if err := checkWait(opts.Wait); err != nil {
 		return nil, nil, err
 	}
-	op := &boardpb.LockPaths{Paths: paths, DurationMs: millis(opts.Duration), WaitMs: wholeMillis(opts.Wait), ForClaim: opts.For}
+	if !opts.Literal {
+		paths = workpath.WithTargets(paths)
+	}
+	op := &boardpb.LockPaths{Paths: workpath.Composed(paths), DurationMs: millis(opts.Duration), WaitMs: wholeMillis(opts.Wait), ForClaim: opts.For}
 	work, cancel := context.WithCancelCause(ctx)
 	ans, err := l.submit(ctx, work, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: op}})
 	var res *boardpb.Result
@@ -89,7 +98,7 @@ func (k *Lock) Unlock(ctx context.Context) error {
 		lease.finish()
 	}
 	k.cancel(ErrWorkEnded) // before anybody else can have the paths
-	_, err := k.loop.sendUnlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation()}, k.leases)
+	_, err := k.loop.sendUnlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation(), Literal: true}, k.leases)
 	if errors.Is(err, ErrLoopEnded) {
 		return nil
 	}
@@ -99,6 +108,7 @@ func (k *Lock) Unlock(ctx context.Context) error {
 // Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context
 // of each [Lock] that has one of these paths, so the other paths of that Lock run out.
 func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
+	paths, opts.Literal = opts.names(paths), true
 	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
 	for _, lease := range ended {
 		lease.finish() // the board tells a loop nothing of its own unlock
@@ -121,6 +131,15 @@ func (l *Loop) sendUnlock(ctx context.Context, paths []string, opts UnlockOption
 type UnlockOptions struct {
 	Generation uint64 // end only the locks on exactly these paths, and none that is newer than this
 	Force      bool   // also end the locks of others; takes the role orchestrator or operator
+	Literal    bool   // do not look for symbolic links
+}
+
+// names lists the paths under which [Loop.Lock] may have taken these.
+func (o UnlockOptions) names(paths []string) []string {
+	if !o.Literal {
+		paths = workpath.WithTargets(paths)
+	}
+	return workpath.Spellings(paths, workpath.PerCommand)
 }
 
 // ends tells whether an unlock of some paths ends a lease of its loop.
@@ -141,6 +160,7 @@ func (o UnlockOptions) ends(paths []string, lease *Lease) bool {
 // the caller's loops. Tally.Changed counts them. Tally.Forbidden counts the locks of others there, and Result.Locks
 // lists the first few.
 func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
+	paths = opts.names(paths)
 	for ended := uint64(0); ; {
 		op := &boardpb.UnlockPaths{Paths: paths, Generation: opts.Generation, Force: opts.Force}
 		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: op}})
@@ -156,6 +176,10 @@ func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) 
 
 // Locks reads a page of the locks on paths, and who waits for some.
 func (b *Board) Locks(ctx context.Context, q *wirepb.LocksQuery, opts ReadOptions) (*wirepb.LocksAnswer, Read, error) {
+	if len(q.GetPaths()) > 0 {
+		q = proto.CloneOf(q)
+		q.Paths = workpath.Spellings(q.Paths, workpath.PerQuery)
+	}
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Locks{Locks: q}})
 	return resp.GetLocks(), at, err
 }

@@ -38,8 +38,11 @@ func Resolve(dir, path string) string {
 }
 
 // Top returns the top of the nearest Git work tree at or above the working directory.
-func Top() (top string, found bool) {
-	dir, err := os.Getwd()
+func Top() (top string, found bool) { return TopAbove("") }
+
+// TopAbove is Top for another directory.
+func TopAbove(dir string) (top string, found bool) {
+	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return "", false
 	}

@@ -121,3 +121,35 @@ func TestWithoutADirectoryAPathCountsFromTheWorkingDirectory(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAFileIsLockedUnderItsNameAndThatOfItsTarget(t *testing.T) {
+	at := tree(t, "repo/.git/", "repo/AGENTS.md", "repo/pkg/a.txt", "repo/twice/twice/", "plain/")
+	for _, link := range []string{"repo/CLAUDE.md>AGENTS.md", "repo/pkg/chain>../CLAUDE.md", "repo/early>pkg/later", "repo/loop>loop",
+		"repo/alias>pkg", "plain/in>../repo/AGENTS.md", "repo/out>../plain"} {
+		name, target, _ := strings.Cut(link, ">")
+		if err := os.Symlink(target, at(name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, e := range []example{
+		{"repo", "CLAUDE.md", "CLAUDE.md AGENTS.md"},
+		{"repo", "alias/chain", "pkg/chain AGENTS.md"},
+		{"repo", "alias/a.txt", "pkg/a.txt"},
+		{"repo", "early", "early pkg/later"},
+		{"repo", "loop", "loop"},
+		{"plain", "in", "in AGENTS.md"},
+		{"repo/pkg", "pkg/a.txt", "pkg/a.txt"},
+		{"repo/pkg", "pkg", "pkg"},
+		{"repo/pkg", "./pkg/a.txt", "pkg/pkg/a.txt"},
+		{"repo/pkg", "pkg2/a.txt", "pkg/pkg2/a.txt"},
+		{"repo/twice", "twice/a.txt", "twice/twice/a.txt"},
+	} {
+		if got := strings.Join(workpath.Names(at(e.dir), e.path), " "); got != e.want {
+			t.Errorf("in %s, %q has the names %q, want %q", e.dir, e.path, got, e.want)
+		}
+	}
+	t.Chdir(at("repo/pkg"))
+	if got := strings.Join(workpath.WithTargets([]string{"CLAUDE.md", "alias/b", "out/c", "./d"})[4:], " "); got != "AGENTS.md pkg/b" {
+		t.Errorf("the targets are %q", got)
+	}
+}

@@ -125,6 +125,18 @@ def test_arguments_win_over_variables_and_those_over_the_profile(founded, home, 
     assert "http://127.0.0.1:8972" in repr(raftboard.Board(profile="none"))
 
 
+def test_a_refusal_says_where_the_credential_came_from(founded, home, monkeypatch):
+    first = founded.log_in("ann")
+    old = (home / "profiles/apollo/token").read_text()
+    founded.log_in("bob", "--profile=apollo")
+    founded.revoke(first)
+    monkeypatch.setenv("RAFTBOARD_TOKEN", old)
+    with pytest.raises(raftboard.Forbidden, match="comes from RAFTBOARD_TOKEN, which wins over the profile 'apollo'"):
+        who()
+    with pytest.raises(raftboard.Forbidden, match="comes from the argument token: "):
+        who(founded.urls, cacert=founded.cacert, token=old)
+
+
 def test_a_profile_that_nobody_named_gives_way_to_another_cluster(founded, node, impostor, monkeypatch):
     founded.log_in("ann")
     assert who(node.urls, name="dev") == "dev"

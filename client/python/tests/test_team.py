@@ -44,6 +44,18 @@ def test_blocks_exclude_each_other_and_the_next_in_line_gets_the_paths(board, bo
     assert held(board) == []
 
 
+def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeypatch):
+    (tmp_path / ".git").mkdir()
+    (tmp_path / "pkg").mkdir()
+    (tmp_path / "CLAUDE.md").symlink_to("AGENTS.md")
+    monkeypatch.chdir(tmp_path / "pkg")
+    with board.lock(["CLAUDE.md", "cafe\u0301"]) as lock:
+        assert lock.paths == ["CLAUDE.md", "caf\u00e9", "AGENTS.md"]
+        with bob.lock("AGENTS.md") as second:
+            assert not second
+    assert held(board) == []
+
+
 def test_a_block_that_was_not_entered_does_not_pass_for_a_grant(board, options):
     for client, statement in (board, "`with "), (raftboard.AsyncBoard(**options), "`async with "):
         with pytest.raises(TypeError, match=statement):

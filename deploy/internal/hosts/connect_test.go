@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
 func TestEachHostWithWhatMCPConfigPrints(t *testing.T) {
 	cluster, dir := startCluster(t)
+	overHTTP := "--agent ann --url https://" + cluster.Nodes[2].HTTP
 	for _, c := range []struct {
 		name  string
 		hosts []string
@@ -20,8 +22,13 @@ func TestEachHostWithWhatMCPConfigPrints(t *testing.T) {
 		{"stdio", chosen(), func(w *world, host string) { finishesAnItem(w, host, "") }},
 		{"http", chosen(), func(w *world, host string) { finishesAnItem(w, host, "--url https://"+cluster.Nodes[1].HTTP) }},
 		{"worker", chosen(), passesOnTheWorkersVariables},
-		{"hook", chosen("claude-code"), func(w *world, _ string) { keepsOffLockedFiles(w, "") }},
-		{"http-hook", chosen("claude-code"), func(w *world, _ string) { keepsOffLockedFiles(w, "--agent ann --url https://"+cluster.Nodes[2].HTTP) }},
+		{"hook", chosen("claude-code"), keepsOffLockedFiles("", atTheTop)},
+		{"hook-subdirectory", chosen("claude-code"), keepsOffLockedFiles("", inASubdirectory)},
+		{"hook-worktree", chosen("claude-code"), keepsOffLockedFiles("", inAWorktree)},
+		{"http-hook", chosen("claude-code"), keepsOffLockedFiles(overHTTP, atTheTop)},
+		{"http-hook-subdirectory", chosen("claude-code"), keepsOffLockedFiles(overHTTP, inASubdirectory)},
+		{"http-hook-worktree", chosen("claude-code"), keepsOffLockedFiles(overHTTP, inAWorktree)},
+		{"logout", chosen(), startsAfterALogout},
 		{"sandbox", chosen("codex"), explainsTheSandbox},
 	} {
 		for _, host := range c.hosts {
@@ -42,6 +49,20 @@ func finishesAnItem(w *world, host, flags string) {
 	})
 	s.run(s.configure(host, flags))
 	w.operator.expect("raftboard results 'claims/*' -o json", `read Grüße 🌍`)
+}
+
+func startsAfterALogout(w *world, host string) {
+	var told atomic.Bool
+	s := w.newSeat().useModel(host, func(a *agent) {
+		a.must("bb_claim", object{"next": "claims/*"}, `no profile .*raftboard login`)
+		told.Store(true)
+	})
+	s.run("raftboard login " + w.operator.run("raftboard invite "+w.board))
+	command := s.configure(host, "")
+	s.run("raftboard logout && " + command)
+	if !told.Load() {
+		w.t.Error("the host did not run the model")
+	}
 }
 
 // The configuration names another agent, and no cluster or board. So only the worker's variables can lead to the item.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"net/url"
 
 	"raftboard/client"
 	"raftboard/internal/gateway/toolset"
@@ -18,7 +19,8 @@ func hookRoutes() group {
 
 type hookInput struct {
 	inLoop
-	Event jsonform.Raw `body:"event" doc:"The event as Claude Code sends it. Only hook_event_name, agent_id, cwd, tool_name and the path of an edit are read."`
+	WorkTree string       `header:"Raftboard-Work-Tree" doc:"The top of the Git work tree on the agent's machine, escaped as in a query. The default is the event's cwd."`
+	Event    jsonform.Raw `body:"event" doc:"The event as Claude Code sends it. Only hook_event_name, agent_id, cwd, tool_name and the path of an edit are read."`
 }
 
 // claudeCodeHook must never log, store or quote the body, which holds the user's prompts and tool results.
@@ -27,12 +29,16 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 	if event.Name == "" {
 		return nil, badRequest("hook_event_name", "send the event as Claude Code does", "the body must be a JSON object with a hook_event_name")
 	}
+	var err error
+	if event.Top, err = url.QueryUnescape(in.WorkTree); err != nil {
+		return nil, badRequest("Raftboard-Work-Tree", "write a percent sign as %25", "the header Raftboard-Work-Tree is not escaped as in a query")
+	}
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	if event.Edits() { // an error would let the edit go on without a word to the model
 		agent.Renew = true
 		return agent.Hook(q.r.Context(), event)
 	}
-	err := q.loops.With(q.r.Context(), agent.Caller, func(loop *client.Loop) error {
+	err = q.loops.With(q.r.Context(), agent.Caller, func(loop *client.Loop) error {
 		_, err := loop.Keepalive(q.r.Context())
 		return err
 	})

@@ -52,6 +52,12 @@ func TestTheHookRefusesEditsOfLockedFilesAndTellsOfALostLease(t *testing.T) {
 				t.Errorf("the holder got %v", own)
 			}
 		}
+		for file, locked := range map[string]bool{"src/a.go": true, ".claude/worktrees/fix/src/a.go": true, "pkg/src/a.go": false} {
+			event := `{"hook_event_name":"PreToolUse","tool_name":"Edit","cwd":"/my repo/pkg","tool_input":{"file_path":"/my repo/` + file + `"}}`
+			if got := ann.call(200, route, event, "Raftboard-Work-Tree: %2Fmy+repo").get("hookSpecificOutput"); (got != nil) != locked {
+				t.Errorf("an edit of %s from a subdirectory got %v", file, got)
+			}
+		}
 		ann.call(200, "POST /claims", `{"key":"claims/a"}`)
 		if _, err := c.Dial("lead").Board("").ForceRelease(t.Context(), "claims/a", "stuck"); err != nil {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/workpath"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -91,7 +92,7 @@ func unlockPaths(q *request, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	op := &boardpb.UnlockPaths{Paths: in.Paths, Force: in.Force, Generation: in.Generation}
+	op := &boardpb.UnlockPaths{Paths: workpath.Spellings(in.Paths, workpath.PerCommand), Force: in.Force, Generation: in.Generation}
 	res, err := q.doUnder(item, loop, &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: op}})
 	if tally := res.GetTally(); err == nil && tally.GetChanged() == 0 && tally.GetForbidden() > 0 {
 		res.Outcome, res.Field = boardpb.Outcome_OUTCOME_HELD, "unlock"

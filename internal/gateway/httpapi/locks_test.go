@@ -236,3 +236,15 @@ func TestAGrantWarnsOfPathsThatProtectNothing(t *testing.T) {
 		c.call(200, "POST /locks", `{"paths":["src","docs/*.md","/home/ann/a.go"]}`).want(`{"warnings":["~no wildcards","~is absolute"]}`)
 	})
 }
+
+func TestBothSpellingsOfAnAccentAreOneLock(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		const composed, decomposed = `{"paths":["caf\u00e9"]}`, `{"paths":["cafe\u0301"]}`
+		got := c.call(200, "POST /locks", decomposed)
+		c.call(409, "POST /locks", composed)
+		c.call(200, "GET /locks?path=cafe%CC%81", "").want(`{"locks":[{"path":"caf\u00e9"}]}`)
+		c.call(200, got.lockRoute("release"), decomposed).want(`{"unlocked":1}`)
+		c.call(200, "POST /locks", composed)
+		c.call(200, "POST /locks/release", decomposed).want(`{"unlocked":1}`)
+	})
+}

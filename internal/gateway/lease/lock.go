@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	"raftboard/internal/workpath"
 )
 
 // heartbeatsAtOnce lets the heartbeats of a large grant share commits.
@@ -30,7 +31,7 @@ func (ls *Loops) Lock(ctx context.Context, who Caller, req LockRequest) (*LockHa
 		return nil, nil, err
 	}
 	who.Bound = who.board() // it learns the incarnation
-	op := &boardpb.LockPaths{Paths: req.Paths, DurationMs: req.TTLMs, WaitMs: req.WaitMs}
+	op := &boardpb.LockPaths{Paths: workpath.Composed(req.Paths), DurationMs: req.TTLMs, WaitMs: req.WaitMs}
 	if req.For != nil {
 		who.Loop, op.ForClaim = req.For.Loop, req.For.Ref()
 	}
@@ -117,7 +118,7 @@ func (ls *Loops) ReleaseLock(ctx context.Context, who Caller, h LockHandle, path
 		}
 		who.Key = ""
 	}
-	return ls.Do(ctx, who, h.inLoop(), unlock(&boardpb.UnlockPaths{Paths: paths, Generation: h.Generation}))
+	return ls.Do(ctx, who, h.inLoop(), unlock(&boardpb.UnlockPaths{Paths: workpath.Spellings(paths, workpath.PerCommand), Generation: h.Generation}))
 }
 
 // heldLocks reads which locks of a grant its loop still has.

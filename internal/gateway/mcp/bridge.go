@@ -31,6 +31,9 @@ type Bridge struct {
 	Toolsets string
 	Version  string
 
+	// CredentialNote says where the credential came from, for when the nodes refuse it.
+	CredentialNote string
+
 	// Item is set instead of Agent if a worker started the agent. The bridge then works in the worker's loop, on this item alone.
 	Item *lease.Handle
 }
@@ -47,7 +50,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	defer stopCalls()
 	endWaits, stopWaits := context.WithCancel(endCalls)
 	defer stopWaits()
-	s := &session{endCalls: endCalls, endWaits: endWaits}
+	s := &session{endCalls: endCalls, endWaits: endWaits, credentialNote: b.CredentialNote}
 	s.keeper = newKeeper(&s.agent, b.Agent != "" || b.Item != nil)
 
 	b.Client.OnEnded = s.keeper.ended

@@ -17,23 +17,26 @@ const hookTool = "claude_code_hook"
 // noticeWithin bounds how long a cluster that does not answer delays each turn of the agent.
 const noticeWithin = 3 * time.Second
 
-func serveHook(next sdk.MethodHandler) sdk.MethodHandler {
-	return func(ctx context.Context, method string, req sdk.Request) (sdk.Result, error) {
-		call, is := req.(*sdk.CallToolRequest)
-		if !is || call.Params == nil || call.Params.Name != hookTool {
-			return next(ctx, method, req)
+func serveHook(answer func(context.Context, toolset.HookEvent) jsonform.Object) sdk.Middleware {
+	return func(next sdk.MethodHandler) sdk.MethodHandler {
+		return func(ctx context.Context, method string, req sdk.Request) (sdk.Result, error) {
+			call, is := req.(*sdk.CallToolRequest)
+			if !is || call.Params == nil || call.Params.Name != hookTool {
+				return next(ctx, method, req)
+			}
+			event := toolset.ParseHookEvent(call.Params.Arguments)
+			if event.Name == "" {
+				return &sdk.CallToolResult{IsError: true, Content: []sdk.Content{&sdk.TextContent{
+					Text: "the hook's input has no hook_event_name; raftboard mcp config prints the settings that pass it"}}}, nil
+			}
+			text := jsonform.AppendJSON(nil, answer(ctx, event), true)
+			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(text)}}}, nil
 		}
-		event := toolset.ParseHookEvent(call.Params.Arguments)
-		if event.Name == "" {
-			return &sdk.CallToolResult{IsError: true, Content: []sdk.Content{&sdk.TextContent{
-				Text: "the hook's input has no hook_event_name; raftboard mcp config prints the settings that pass it"}}}, nil
-		}
-		text := jsonform.AppendJSON(nil, sessionOf(ctx).hook(ctx, event), true)
-		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(text)}}}, nil
 	}
 }
 
-func (s *session) hook(ctx context.Context, event toolset.HookEvent) jsonform.Object {
+func answerHook(ctx context.Context, event toolset.HookEvent) jsonform.Object {
+	s := sessionOf(ctx)
 	ctx, cancel := s.during(ctx, hookTool, nil)
 	defer cancel()
 	if !event.Edits() {

@@ -272,7 +272,7 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 			if phase, isLock := strings.CutPrefix(l.Key, "phase:"); isLock {
 				_, err = loop.UnlockPhase(ctx, phase, l.Generation)
 			} else if path, isLock := boardpb.LockPath(l.Key); isLock {
-				_, err = loop.Unlock(ctx, []string{path}, client.UnlockOptions{Generation: l.Generation})
+				_, err = loop.Unlock(ctx, []string{path}, client.UnlockOptions{Generation: l.Generation, Literal: true})
 			} else {
 				_, err = k.agent.Loops.Release(ctx, k.agent.Caller, lease.HandleOf(loop.Board(), l), true)
 			}

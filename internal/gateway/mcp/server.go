@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ type session struct {
 	endCalls context.Context
 	endWaits context.Context // nil: waits end with the other calls
 	keeper   *keeper         // nil at a node
+
+	credentialNote string // see Bridge
 
 	guided   *guided // nil in a bridge, which has hadGuide instead
 	guideID  guideID
@@ -68,7 +71,10 @@ func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name strin
 	defer cancel()
 	seen, err := catalog.Call(ctx, &s.agent, name, input)
 	if err != nil {
-		return toolset.Explain(name, err)
+		seen = toolset.Explain(name, err)
+	}
+	if errors.Is(err, client.ErrUnauthenticated) && s.credentialNote != "" {
+		seen.Text += "\nTell your user that " + s.credentialNote
 	}
 	return seen
 }
@@ -115,7 +121,7 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 			s := sessionOf(ctx)
 			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: s.guide(s.settings(ctx), set)}}}}, nil
 		})
-	server.AddReceivingMiddleware(fitToBoard(set), serveHook)
+	server.AddReceivingMiddleware(fitToBoard(set), serveHook(answerHook))
 	return server
 }
 

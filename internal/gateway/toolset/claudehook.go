@@ -26,6 +26,7 @@ const checkLocksWithin = 6 * time.Second
 // HookEvent is what the hook needs of an event of Claude Code. The rest holds the user's prompts and tool results.
 type HookEvent struct {
 	Name     string
+	Top      string // of the work tree, if the hook's configuration names it
 	subagent bool
 	dir      string
 	file     string // that a tool is about to change
@@ -96,8 +97,7 @@ func (a *Agent) guardEdit(ctx context.Context, e HookEvent) jsonform.Object {
 	switch {
 	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrNotFound): // such a cluster or board has no locks
 	case err != nil:
-		warning := "raftboard could not check whether somebody has locked this file (" + HookTrouble(err) + "), so the edit was not refused."
-		return append(e.answer("additionalContext", warning+" Before you edit more, call bb_lock for your files."), jsonform.Obj("systemMessage", warning)...)
+		return e.Unchecked(HookTrouble(err))
 	case lock != nil:
 		holder := lock.Holder
 		if me, _ := a.principal(ctx); holder == me { // without it the name is still true
@@ -108,9 +108,15 @@ func (a *Agent) guardEdit(ctx context.Context, e HookEvent) jsonform.Object {
 		}
 		return e.answer("permissionDecision", "deny", "permissionDecisionReason", fmt.Sprintf("%s has locked this file on the board, with this path:\n%s\n"+
 			"Do not change it in another way. Do other work first, ask the holder with bb_send, or wait for the file: call bb_lock with its path and wait.",
-			holder, modeltext.Fence(indent(lock.Path))))
+			holder, modeltext.Fence(indent(a.pathToWaitFor(e, lock.Path)))))
 	}
 	return jsonform.Object{}
+}
+
+// Unchecked warns the model and the user of an edit that goes on although the locks could not be read.
+func (e HookEvent) Unchecked(cause string) jsonform.Object {
+	warning := "raftboard could not check whether somebody has locked this file (" + cause + "), so the edit was not refused."
+	return append(e.answer("additionalContext", warning+" Before you edit more, call bb_lock for your files."), jsonform.Obj("systemMessage", warning)...)
 }
 
 // HookTrouble names a failure of the hook in one word, which holds nobody's text.
@@ -123,19 +129,41 @@ func HookTrouble(err error) string {
 
 // namesOf lists the paths under which the file of an event may be locked.
 func (a *Agent) namesOf(e HookEvent) []string {
-	if a.Dir == "" { // a node cannot see the agent's files, so it takes the working directory for the top of the tree
-		slashed := strings.NewReplacer(`\`, "/")
-		return []string{strings.TrimPrefix(path.Clean(slashed.Replace(e.file)), path.Clean(slashed.Replace(e.dir))+"/")}
+	if a.Dir == "" {
+		return []string{e.pathFromTop()}
 	}
-	file := e.file
-	if !filepath.IsAbs(file) {
-		file = filepath.Join(cmp.Or(e.dir, a.Dir), file)
+	return workpath.Names(a.Dir, a.fileOf(e))
+}
+
+func (a *Agent) fileOf(e HookEvent) string {
+	if filepath.IsAbs(e.file) {
+		return e.file
 	}
-	names := []string{workpath.Resolve(a.Dir, file)}
-	if target, err := filepath.EvalSymlinks(file); err == nil && target != file {
-		names = append(names, workpath.Resolve(a.Dir, target))
+	return filepath.Join(cmp.Or(e.dir, a.Dir), e.file)
+}
+
+// pathToWaitFor is the locked path, unless bb_lock would take that for another file in the agent's subdirectory.
+func (a *Agent) pathToWaitFor(e HookEvent, locked string) string {
+	if a.Dir == "" || slices.Contains(workpath.Names(a.Dir, locked), locked) {
+		return locked
 	}
-	return names
+	return a.fileOf(e)
+}
+
+// pathFromTop is for a node, which cannot see the agent's files. Outside the configured tree, it takes the working
+// directory for the top.
+func (e HookEvent) pathFromTop() string {
+	clean := func(name string) string { return path.Clean(strings.ReplaceAll(name, `\`, "/")) }
+	rel, inTree := strings.CutPrefix(clean(e.file), clean(e.Top)+"/")
+	if !inTree {
+		return strings.TrimPrefix(rel, clean(e.dir)+"/")
+	}
+	if linked, is := strings.CutPrefix(rel, ".claude/worktrees/"); is { // where claude --worktree works
+		if _, inside, found := strings.Cut(linked, "/"); found {
+			return inside
+		}
+	}
+	return rel
 }
 
 // lockOfOthers finds a lock that covers one of the paths and is held by another loop, or by another name if the agent has no loop.

@@ -85,10 +85,15 @@ func (a *Agent) boardPaths(in lockInput) (paths []string, err error) {
 		if strings.Contains(path, "*") && !in.Unlock && !a.hasFile(path) {
 			return nil, badInput("a path takes no wildcards, so name the directory, which covers all below it")
 		}
-		if a.Dir != "" {
-			path = workpath.Resolve(a.Dir, path)
+		if a.Dir == "" {
+			paths = append(paths, path)
+			continue
 		}
-		paths = append(paths, path)
+		paths = append(paths, workpath.Names(a.Dir, path)...)
+		// The board's answers show paths from the top. A model may have copied one, or may mean a new directory here.
+		if other, found := workpath.OnlyFromTop(a.Dir, path); found {
+			paths = append(paths, workpath.Names(a.Dir, other)...)
+		}
 	}
 	return paths, nil
 }
@@ -134,6 +139,7 @@ func (a *Agent) keepLocks(grant *lease.LockHandle, locks []*boardpb.PathLock, it
 }
 
 func unlockPaths(ctx context.Context, a *Agent, paths []string, item *lease.Handle) (*client.Observation, error) {
+	paths = workpath.Spellings(paths, workpath.PerCommand)
 	cmd := &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: &boardpb.UnlockPaths{Paths: paths}}}
 	var res *boardpb.Result
 	var err error

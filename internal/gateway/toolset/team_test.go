@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -348,5 +349,29 @@ func TestAnAnswerGoesToTheSessionThatAskedAndOnlyAPersonClosesTheQuestion(t *tes
 			t.Fatal(err)
 		}
 		second.call("ok", `This answers "@human May I delete tmp\?", which this session did not send.\)\n  Yes\.`, `bb_inbox`)
+	})
+}
+
+func TestThePathThatTheHookShowsLocksTheSameFileFromASubdirectory(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		cat, top := ann.as("cat"), t.TempDir()
+		ann.Dir, cat.Dir = top, filepath.Join(top, "pkg")
+		for _, name := range []string{".git/HEAD", "pkg/a.txt", "lib/b.txt", "README.md", "pkg/README.md"} {
+			check(os.MkdirAll(filepath.Join(top, filepath.Dir(name)), 0o700))
+			check(os.WriteFile(filepath.Join(top, name), nil, 0o600))
+		}
+		for name, shown := range map[string]string{"pkg/a.txt": "pkg/a.txt", "README.md": filepath.Join(top, "README.md")} {
+			ann.call("ok", ``, `bb_lock {"paths":[%q]}`, name)
+			event := fmt.Appendf(nil, `{"hook_event_name":"PreToolUse","tool_name":"Edit","file_path":%q}`, filepath.Join(top, name))
+			answer, err := cat.Hook(t.Context(), toolset.ParseHookEvent(event))
+			if check(err); !slices.Contains(strings.Fields(fmt.Sprint(answer)), shown) {
+				t.Errorf("the hook does not show %s: %v", shown, answer)
+			}
+			cat.call("held", `"`+name+`" held by ann`, `bb_lock {"paths":[%q]}`, shown)
+		}
+		cat.call("ok", `^locked 1 path`, `bb_lock {"paths":["README.md"]}`)
+		ann.call("ok", ``, `bb_lock {"paths":["lib"]}`)
+		cat.call("held", `"lib" held by ann`, `bb_lock {"paths":["lib/b.txt"]}`)
+		cat.call("ok", `"pkg/lib/b.txt"`, `bb_lock {"paths":["./lib/b.txt"]}`)
 	})
 }

@@ -29,6 +29,7 @@ class Given:
     # These repeat the files above if a variable named them, which a caller may not know of.
     inherited_cacert: str
     inherited_token_file: str
+    source: str  # The argument or variable that gave the credential.
 
     @property
     def has_credential(self) -> bool:
@@ -45,6 +46,7 @@ def read_given(
     server_name: str | None,
 ) -> Given:
     inherited_cacert, inherited_token_file = setting(None, "CACERT") if cacert is None else "", ""
+    source = _credential_source(token, token_file, cert)
     if token is None and token_file is None:
         inherited_token_file = setting(None, "TOKEN_FILE")
         token, token_file = setting(None, "TOKEN") or None, inherited_token_file or None
@@ -70,10 +72,24 @@ def read_given(
         server_name=setting(server_name, "SERVER_NAME"),
         inherited_cacert=inherited_cacert,
         inherited_token_file=inherited_token_file,
+        source=source,
     )
 
 
+def _credential_source(token: str | None, token_file: File | None, cert: File | None) -> str:
+    if token or token_file:
+        return "the argument token" if token else "the argument token_file"
+    for variable in ("TOKEN_FILE", "TOKEN") if token is None and token_file is None else ():
+        if setting(None, variable):
+            return f"RAFTBOARD_{variable}"
+    return "the argument cert" if cert else "RAFTBOARD_CERT" if setting(cert, "CERT") else ""
+
+
 def find_access(given: Given, profile: str | None, login: str | None) -> Access:
+    return replace(_choose_access(given, profile, login), source=given.source)
+
+
+def _choose_access(given: Given, profile: str | None, login: str | None) -> Access:
     if profile and profile != NO_PROFILE and login:
         raise ValueError("give either a profile or a login string, not both")
     if profile is None and login is None:

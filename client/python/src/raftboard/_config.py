@@ -26,7 +26,18 @@ class Access:
     token_file: str
     origin: str = ""  # The profile or login string that gave some of these, as errors call it.
     renewal: str = ""  # How to replace the token, if it came from there too.
+    source: str = ""  # Where the credential came from otherwise.
     passed_over: str = ""  # Ends a hint with the reason why the current profile was not used.
+
+    def credential_hint(self, hint: str) -> str:
+        """Say where a refused credential came from, which the node that wrote the hint cannot know."""
+        if self.renewal:
+            hint = f"the token comes from {self.origin}: {self.renewal}"
+        elif self.source and self.origin:
+            hint = f"the credential comes from {self.source}, which wins over {self.origin}: remove it to use that"
+        elif self.source:
+            hint = f"the credential comes from {self.source}: {hint}"
+        return hint + self.passed_over
 
 
 @dataclass(frozen=True, kw_only=True)

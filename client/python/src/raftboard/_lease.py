@@ -10,7 +10,8 @@ from ._block import AsyncBlock, lock_block
 from ._engine import Runner, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node
 from ._holding import Hold, failure_reason, release_later, retry_delay
-from ._locking import ItemLockClaim, LockClaim, Paths
+from ._locking import ItemLockClaim, LockClaim
+from ._paths import Paths
 from ._records import Attempt, Need, Object, PathLock, Result, Retried, encode, given, millis
 from ._session import Request, post
 

@@ -2,32 +2,16 @@
 
 import asyncio
 import math
-import os
-import posixpath
-from collections.abc import Iterable
 from dataclasses import replace
-from pathlib import PurePath
 
 from ._engine import PARTING_TIME
 from ._errors import Error, LeaseLost
 from ._holding import Claim, Hold
+from ._paths import Paths, cleaned, path_list
 from ._records import Object, millis
 from ._session import Session, post
 
-Paths = str | PurePath | Iterable[str | PurePath]
-
 ANY_GENERATION = 2**63
-
-
-def path_list(paths: Paths) -> list[str]:
-    """A string is one path. A Path gets forward slashes, so that machines of different systems agree."""
-    several = [paths] if isinstance(paths, str | PurePath) else paths
-    return [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
-
-
-def _cleaned(path: str) -> str:
-    """Spell a path as the board does. POSIX keeps two leading slashes, and the board does not."""
-    return posixpath.normpath(path).replace("//", "/")
 
 
 def _least_left(answer: Object) -> float:
@@ -130,7 +114,7 @@ class ItemLockClaim(LockClaim):
             (hold for hold in self.session.holds.values() if hold.grant.get("lease") == self.lease), None
         )
         async with self.session.unlocking:
-            self._counted = {(self.lease, _cleaned(path)) for path in self.paths}
+            self._counted = {(self.lease, cleaned(path)) for path in self.paths}
             self.session.item_locks.update(self._counted)
         await super().acquire(wait)
 

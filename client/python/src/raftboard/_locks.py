@@ -9,7 +9,8 @@ from ._client import Client
 from ._engine import log
 from ._errors import needs_new_node
 from ._lease import AsyncLock, hold_lock
-from ._locking import ItemLockClaim, LockClaim, Paths, path_list
+from ._locking import ItemLockClaim, LockClaim
+from ._paths import Paths, path_list
 from ._records import PathLock, Record, millis
 from ._session import get, post
 
@@ -34,7 +35,8 @@ class LockCalls(Client):
 
         Paths are relative to the repository's top, and a directory covers what is below it. The block
         also runs if the lock was not granted, so test it with `if`. If the lock was lost meanwhile,
-        leaving the block raises LeaseLost.
+        leaving the block raises LeaseLost. If the program runs in a Git work tree, a symbolic link
+        there is locked together with its target.
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
         handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no

@@ -120,8 +120,7 @@ class Session:
         if 0 < call.rev < seen and call.shows_present:
             await self._check_rev(seen)
         if answer.get("code") == "unauthenticated":
-            renewal = self.config.renewal and f"the token comes from {self.config.origin}: {self.config.renewal}"
-            answer["hint"] = (renewal or answer.get("hint", "")) + self.config.passed_over
+            answer["hint"] = self.config.credential_hint(answer.get("hint", ""))
         if "code" in answer:
             raise refusal(answer)
         return answer

@@ -12,9 +12,11 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/mcp"
 	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/invite"
 )
 
 // mcpOptions are the flags that the bridge and its configuration share.
@@ -57,38 +59,69 @@ board, name and credentials from the worker's variables, whatever its own flags 
 		Example: `raftboard mcp --as scout --toolsets phases,transcript`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
-			item, err := a.adoptItem(c.Flags())
-			if err = cmp.Or(o.check(c.Flags()), err); err != nil {
-				return err
-			}
-			if err := a.remote.SignIn(); err != nil {
-				return err
-			}
-			if item != nil {
-				o.agent = ""
-			} else if a.g.As+o.agent == "" && !a.g.HasCredential() {
-				user, err := a.g.WhoAmI()
-				if err != nil {
-					return err
-				}
-				a.g.As = sessionName(user)
-			}
-			cfg, err := a.remote.ClientConfig()
+			bridge, err := a.newBridge(ctx, o, c.Flags())
 			if err != nil {
-				return err
-			}
-			cfg.Name, cfg.User = "raftboard-mcp/"+a.version, cmp.Or(a.g.AsName(), o.agent, cfg.User)
-			if err := a.remote.FollowMembers(ctx, cfg); err != nil {
-				return err
+				return a.explainToHost(ctx, o, err)
 			}
 			if a.console.StdinTerminal {
 				a.console.Warn("waiting for MCP messages; to connect an agent, run: raftboard mcp config --help")
 			}
 			// A dead host must not end the process before it has given its leases back.
 			signal.Ignore(syscall.SIGPIPE)
-			return mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Item: item, Toolsets: o.toolsets, Version: a.version}.Serve(ctx, a.console.Stdin, a.console.Stdout)
+			return bridge.Serve(ctx, a.console.Stdin, a.console.Stdout)
 		}})
+	c.PersistentPreRunE = func(cmd *cobra.Command, args []string) error { // the root checks the variables
+		err := c.Root().PersistentPreRunE(cmd, args)
+		if err != nil && cmd == c {
+			return a.explainToHost(cmd.Context(), o, err)
+		}
+		return err
+	}
 	o.declare(c.Flags())
 	c.AddCommand(a.mcpConfigCommand())
 	return c
+}
+
+func (a *app) newBridge(ctx context.Context, o mcpOptions, fs *pflag.FlagSet) (*mcp.Bridge, error) {
+	item, err := a.adoptItem(fs)
+	if err = cmp.Or(o.check(fs), err); err != nil {
+		return nil, err
+	}
+	if err := a.remote.SignIn(); err != nil {
+		return nil, err
+	}
+	if item != nil {
+		o.agent = ""
+	} else if a.g.As+o.agent == "" && !a.g.HasCredential() {
+		user, err := a.g.WhoAmI()
+		if err != nil {
+			return nil, err
+		}
+		a.g.As = sessionName(user)
+	}
+	cfg, err := a.remote.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	cfg.Name, cfg.User = "raftboard-mcp/"+a.version, cmp.Or(a.g.AsName(), o.agent, cfg.User)
+	if err := a.remote.FollowMembers(ctx, cfg); err != nil {
+		return nil, err
+	}
+	return &mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Item: item, Toolsets: o.toolsets, Version: a.version,
+		CredentialNote: a.g.CredentialNote(boardpb.Code_CODE_UNAUTHENTICATED)}, nil
+}
+
+// explainToHost serves tools that name the cause until the input ends, and then returns it. Hosts hide the error of a
+// server that exits, and Codex does not start at all. Under a worker that is right, because the attempt must fail.
+func (a *app) explainToHost(ctx context.Context, o mcpOptions, cause error) error {
+	if a.console.StdinTerminal || cli.Getenv("RAFTBOARD_LEASE") != "" {
+		return cause
+	}
+	_, next := exitcode.Explain(cause)
+	text := invite.Redact(strings.TrimSuffix(cause.Error()+"; "+next, "; "))
+	a.console.Warn("warning: every tool will answer with this error: %s", text)
+	if err := (mcp.Bridge{Toolsets: o.toolsets, Version: a.version}).ServeFailure(ctx, text, a.console.Stdin, a.console.Stdout); err != nil && ctx.Err() == nil {
+		a.console.Warn("warning: %v", err)
+	}
+	return cause
 }

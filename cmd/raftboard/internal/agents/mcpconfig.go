@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
-	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/internal/hint"
 	"raftboard/internal/profile"
 	"raftboard/internal/workpath"
@@ -38,7 +36,10 @@ func (a *app) mcpConfigCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "config " + strings.Join(hosts, "|"), Short: "Print the configuration that connects an agent's host",
 		Long: `The host then starts the bridge with this command's profile, endpoints, board, name and certificates. No
 token is printed: the configuration refers to the profile, RAFTBOARD_TOKEN or --token-file. It lets the agent use
-the board's tools without asking, except in Claude Code, which needs --allowedTools=mcp__raftboard.`,
+the board's tools without asking, except in Claude Code, which needs --allowedTools=mcp__raftboard.
+
+--merge keeps a file out of Git by listing it in .git/info/exclude. If Git already tracks the file, it gets the
+command "raftboard" in place of this machine's path.`,
 		Example: `raftboard mcp config claude-code --as scout --merge
 raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 		Args: cobra.ExactArgs(1),
@@ -88,13 +89,10 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	if err != nil {
 		return err
 	}
-	config, file := mcpconfig.Hooks(server), mcpconfig.HookFile
-	if !o.hook {
-		config, file = host.Config(server), host.File
-	}
 	if o.merge || fs.Changed("file") {
-		err = a.mergeMCPConfig(config, host, o, fs)
+		err = a.mergeMCPConfig(ctx, host, server, o, fs.Changed("file"))
 	} else {
+		config, file := o.config(host, server)
 		_, err = fmt.Fprintln(a.console.Stdout, config)
 		a.console.Warn("add this to %s, or let --merge do that", file)
 	}
@@ -103,6 +101,9 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	}
 	if host.Unattended != "" && !o.hook {
 		a.console.Warn("to run the agent unattended: %s", host.Unattended)
+	}
+	if host.Name == "codex" && o.url != "" {
+		a.console.Warn("Codex will start in no project while this node is down or refuses its token; without --url, it does")
 	}
 	if host.Name == "gemini" {
 		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or export GEMINI_CLI_TRUST_WORKSPACE=true")
@@ -127,6 +128,14 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	return nil
 }
 
+// config returns what the options ask for, and the file where that usually goes.
+func (o mcpConfigOptions) config(host mcpconfig.Host, server mcpconfig.Server) (config mcpconfig.Config, file string) {
+	if o.hook {
+		return mcpconfig.Hooks(server), mcpconfig.HookFile
+	}
+	return host.Config(server), host.File
+}
+
 // sameServer compares two URLs without their paths.
 func sameServer(one, other string) bool {
 	a, errA := url.Parse(one)
@@ -134,52 +143,10 @@ func sameServer(one, other string) bool {
 	return errA == nil && errB == nil && a.Scheme == b.Scheme && strings.EqualFold(a.Host, b.Host)
 }
 
-func (a *app) mergeMCPConfig(config mcpconfig.Config, host mcpconfig.Host, o mcpConfigOptions, fs *pflag.FlagSet) (err error) {
-	path := o.file
-	switch {
-	case !o.merge:
-		return exitcode.Usagef("add --merge", "--file says where --merge writes")
-	case fs.Changed("file"):
-	case o.hook:
-		path = filepath.FromSlash(mcpconfig.HookFile)
-	default:
-		if path, err = host.Path(); err != nil {
-			return exitcode.Usagef("name it with --file", "cannot find %s: %v", host.File, err)
-		}
-	}
-	var merged mcpconfig.Merged
-	changed, err := userfile.Edit(path, func(text string) (_ string, err error) {
-		if merged, err = config.Merge(text); err != nil {
-			return "", &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s was not changed: %v", path, err),
-				Hint: "correct the file, or leave --merge out and add what is printed by hand"}
-		}
-		return merged.Text, nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case !changed:
-		a.console.Warn("%s already has this configuration", path)
-	case len(merged.Replaced) > 0:
-		a.console.WarnOfLoss("updated %s, and replaced or removed %s", path, strings.Join(merged.Replaced, ", "))
-	default:
-		a.console.Warn("%s now has this configuration", path)
-	}
-	if merged.OffBy != "" {
-		a.console.Warn("note: %s in %s switches it off; remove that setting to use it", merged.OffBy, path)
-	}
-	if top, found := workpath.Top(); found && !fs.Changed("file") && !filepath.IsAbs(path) {
-		if _, err := os.Lstat(".git"); err != nil {
-			a.console.Warn("note: a host that starts at the top of the work tree does not read this file; for that, repeat the command in %s", top)
-		}
-	}
-	return nil
-}
-
 // bridgeCommand repeats the flags of this command line. Its paths are absolute, because a host has
 // its own directory and PATH.
 func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
-	binary, err := os.Executable()
+	binary, err := lastingPath()
 	if err != nil {
 		return nil, err
 	}
@@ -239,5 +206,6 @@ func (a *app) httpServer(o mcpConfigOptions) (mcpconfig.Server, error) {
 	if a.g.As != "" {
 		headers["Raftboard-As"] = a.g.As
 	}
-	return mcpconfig.Server{URL: u.String(), Headers: headers, Token: u.Scheme == "https"}, nil
+	top, _ := workpath.Top()
+	return mcpconfig.Server{URL: u.String(), Headers: headers, WorkTree: top, Token: u.Scheme == "https"}, nil
 }

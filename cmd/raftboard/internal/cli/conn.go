@@ -89,7 +89,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
 		return client.Config{}, exitcode.Usagef("a token needs TLS, so give --cacert FILE, or leave the token out for raftboard dev; "+
 			"for a proxy with a public certificate, give --server-name NAME",
-			"a token is sent over TLS alone, and --cacert is not set")
+			"a token is sent over TLS alone, and --cacert is not set; the token comes from %s", rem.g.sourceOf(rem.g.credentialFlag()))
 	}
 	if err := rem.g.checkToken(rem.console); err != nil {
 		return client.Config{}, err

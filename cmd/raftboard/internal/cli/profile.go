@@ -160,7 +160,7 @@ func ProfileError(err error) error {
 		next = "log in to the earlier cluster again under that name, or run raftboard mcp config again for the new one"
 	}
 	if errors.Is(err, profile.ErrMissing) {
-		next = "raftboard profile list shows the profiles, and --profile none goes without one"
+		next = "raftboard profile list shows the profiles, and --profile none goes without one; after a logout, run raftboard login again"
 	}
 	return exitcode.Usagef(next, "%v", err)
 }

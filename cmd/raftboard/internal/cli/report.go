@@ -142,6 +142,9 @@ func (rep Reporter) printRefusal(err error, step string) {
 		return
 	}
 	r := proto.CloneOf(e.Result)
+	if note := rep.Console.g.CredentialNote(r.Code); note != "" {
+		r.Hint = strings.TrimSuffix(note+"; "+r.Hint, "; ")
+	}
 	for _, text := range []*string{&r.Message, &r.Hint, &r.Field, &r.Key, &r.Loop} {
 		*text = invite.Redact(*text)
 	}

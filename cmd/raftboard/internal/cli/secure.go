@@ -3,6 +3,7 @@ package cli
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"strings"
@@ -54,6 +55,16 @@ func (g *Globals) certHint(err error) string {
 	return named + " names it, relative to the current directory"
 }
 
+// LongCertificateWarning is the warning for a node's certificate that lasts too long for Apple's systems, or "".
+func LongCertificateWarning(flag string, ttl, backdated time.Duration) string {
+	longest := 824*24*time.Hour - backdated // every certificate begins a few minutes early
+	if ttl <= longest {
+		return ""
+	}
+	return fmt.Sprintf("macOS and iOS refuse a server's certificate that is valid for over 825 days, so Safari may not open the dashboard; give %s %.0fh or less",
+		flag, longest.Hours())
+}
+
 // SecureEnv says the same to the commands of a child, wherever it goes.
 func (g *Globals) SecureEnv() []string {
 	return []string{"RAFTBOARD_CACERT=" + FromRoot(g.TLS.CA), "RAFTBOARD_CERT=" + FromRoot(g.TLS.Cert), "RAFTBOARD_KEY_FILE=" + FromRoot(g.TLS.Key),
@@ -76,7 +87,7 @@ func FromRoot(path string) string {
 func (g *Globals) checkToken(con *Console) error {
 	if g.TokenFile == "" {
 		if g.Token != "" && !isToken(g.Token) {
-			return exitcode.Usagef("--token-file my.token", "--token holds no token (rbt_…)")
+			return exitcode.Usagef("--token-file my.token", "%s holds no token (rbt_…)", g.sourceOf("token"))
 		}
 		return nil
 	}

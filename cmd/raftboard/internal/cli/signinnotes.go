@@ -23,13 +23,12 @@ func (rem *Remote) signInNote(err error) string {
 	unknown := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
 	p := g.login.profile
 	switch {
+	case g.CredentialNote(r.GetCode()) != "":
+		return g.CredentialNote(r.GetCode())
 	case !unknown && r.GetCode() != boardpb.Code_CODE_UNAVAILABLE && !errors.As(err, new(unreachable)), g.DataDir != "":
 		return ""
 	case g.login.withheld != "" && (unknown || r.GetField() == client.FieldTLS):
 		return g.login.withheld
-	case unknown && g.login.token:
-		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login --profile %[1]s",
-			p.Name, p.Principal)
 	case g.login.token && strings.Contains(r.GetMessage(), "unknown authority"):
 		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login --profile %[1]s with a new string",
 			p.Name)
@@ -51,12 +50,6 @@ func (rem *Remote) signInNote(err error) string {
 	return ""
 }
 
-// loginRefused tells that the nodes refused the profile's token. Their hint names a bare token, where signInNote names a new login.
-func (g *Globals) loginRefused(err error) bool {
-	e, is := errors.AsType[*exitcode.Refused](err)
-	return is && g.login.token && e.Result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
-}
-
 // unreachable marks the error of a command that found no node to connect to.
 type unreachable struct{ error }
 
@@ -67,11 +60,7 @@ func (g *Globals) refuseStrings() error {
 	for _, name := range []string{"token", "endpoints", "profile"} {
 		f := g.flags.Lookup(name)
 		if hint := StringHint(f.Value.String()); hint != "" {
-			source := VariableOf(f)
-			if g.Typed(name) {
-				source = "--" + name
-			}
-			return exitcode.Usagef(hint, "%s holds a string of raftboard invite, which does not belong there", source)
+			return exitcode.Usagef(hint, "%s holds a string of raftboard invite, which does not belong there", g.sourceOf(name))
 		}
 	}
 	return nil

@@ -82,6 +82,7 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 			if err != nil {
 				return err
 			}
+			a.warnOfLongLife(r)
 			return a.keepPair(pair, out, r.Name, force)
 		}})
 	c.Flags().StringVar(&ca, "ca", ".", "read ca.crt and ca.key from this directory")
@@ -92,6 +93,12 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 	c.Flags().DurationVar(&r.TTL, "ttl", 30*24*time.Hour, "how long the certificate is valid")
 	c.Flags().BoolVar(&force, "force", false, "replace the files if they exist")
 	return c
+}
+
+func (a *app) warnOfLongLife(r certs.Request) {
+	if warning := cli.LongCertificateWarning("--ttl", r.TTL, r.Backdate); r.Nodes && warning != "" {
+		a.console.Warn("warning: %s", warning)
+	}
 }
 
 // keepPair writes a pair and shows what was made.

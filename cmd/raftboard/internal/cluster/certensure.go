@@ -43,6 +43,7 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 			if err != nil {
 				return err
 			}
+			a.warnOfLongLife(r)
 			return a.keepPair(pair, out, r.Name, true)
 		}})
 	c.Flags().StringVar(&ca, "ca", ".", "keep the authority in this directory, which nodes should not see")

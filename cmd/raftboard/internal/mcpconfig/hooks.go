@@ -2,12 +2,17 @@ package mcpconfig
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 )
 
-// HookFile is where Claude Code looks for a project's hooks.
-const HookFile = ".claude/settings.json"
+const (
+	// HookFile counts from the top of the work tree. Claude Code reads it there even if it starts in a subdirectory or with --worktree.
+	HookFile = ".claude/settings.local.json"
+	// SharedHookFile is read only by a session that starts in its directory. Version 0.3.0 put the hook there.
+	SharedHookFile = ".claude/settings.json"
+)
 
 const hookTool = "claude_code_hook"
 
@@ -39,7 +44,11 @@ func bridgeHook(timeoutSeconds int) object {
 }
 
 func httpHook(s Server, timeoutSeconds int) object {
-	hook := object{"type": "http", "url": s.URL, "headers": s.headers("${%s}"), "timeout": timeoutSeconds}
+	headers := s.headers("${%s}")
+	if s.WorkTree != "" { // a header holds only ASCII, and Claude Code would expand a $NAME
+		headers["Raftboard-Work-Tree"] = url.QueryEscape(s.WorkTree)
+	}
+	hook := object{"type": "http", "url": s.URL, "headers": headers, "timeout": timeoutSeconds}
 	if s.Token {
 		hook["allowedEnvVars"] = []string{tokenVariable}
 	}
@@ -90,9 +99,14 @@ func replaceHooks(groups, ours []any) (combined []any) {
 	return append(combined, ours...)
 }
 
+// MentionsHook tells whether the text of a file has one of raftboard's hooks.
+func MentionsHook(text string) bool {
+	return strings.Contains(text, `"`+hookTool+`"`) || strings.Contains(text, "/v1/boards/") && strings.Contains(text, `/hooks/claude-code"`)
+}
+
 func isOurHook(value any) bool {
 	hook, _ := value.(object)
-	url, _ := hook["url"].(string)
+	address, _ := hook["url"].(string)
 	return hook["server"] == serverName && hook["tool"] == hookTool ||
-		strings.Contains(url, "/v1/boards/") && strings.HasSuffix(url, "/hooks/claude-code")
+		strings.Contains(address, "/v1/boards/") && strings.HasSuffix(address, "/hooks/claude-code")
 }

@@ -75,6 +75,8 @@ type Server struct {
 	URL     string
 	Headers map[string]string
 	Token   bool // the host passes on RAFTBOARD_TOKEN
+
+	WorkTree string // its top, which a hook tells the node at URL
 }
 
 // headers takes the host's way to refer to a variable.

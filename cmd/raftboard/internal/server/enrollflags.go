@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -77,6 +78,13 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 		}
 	}
 	return nil
+}
+
+func (f *serveFlags) warnOfLongCertificate() {
+	const backdated = 30 * 24 * time.Hour // a node allows for a clock that is this far behind
+	if warning := cli.LongCertificateWarning("--cert-ttl", f.cfg.Enrollment.CertTTL, backdated); warning != "" {
+		f.cfg.Logger.Warn(warning)
+	}
 }
 
 // sayNextStep tells who has just founded a cluster how to get into it.

@@ -84,6 +84,7 @@ raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
 				return err
 			}
 			f.cfg.Logger, f.cfg.Version = logger, a.version
+			f.warnOfLongCertificate()
 			end, err := f.openTrace()
 			if err != nil {
 				return err

@@ -39,7 +39,7 @@ func (a *app) lockCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "lock PATH… [-- CMD…]", Short: "Lock files or directories, for a while or for one command",
 		Long: `lock takes all the paths or none. A directory covers what is below it, and the files need not exist.
 Type paths from the working directory. The board stores them from the top of the Git work tree, so
-all checkouts agree. A lock stops only those
+all checkouts agree. A symbolic link is locked together with its target. A lock stops only those
 who ask for one, or who run "raftboard locks --check". lock exits with 4 if a path is taken, and
 with 124 if --wait runs out.
 
@@ -143,7 +143,7 @@ func (a *app) take(ctx context.Context, taker *cli.Taker, paths []string, opts c
 	asking, forget := context.WithCancel(ctx)
 	defer forget()
 	r, err := taker.Take(ctx, opts.Wait, func(_ context.Context, loop *client.Loop, wait time.Duration) (*boardpb.Result, error) {
-		opts.Wait = 0
+		opts.Wait, opts.Literal = 0, true // boardPaths has followed the links
 		_, r, err := loop.Lock(asking, paths, opts)
 		if wait > 0 && err == nil && r.GetOutcome() == boardpb.Outcome_OUTCOME_HELD {
 			a.console.Warn("%s; waiting up to %v", inTheWay(r.GetLocks()), wait)

@@ -105,7 +105,7 @@ func (a *app) giveBack(ctx context.Context, loop *client.Loop, grant *boardpb.Re
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.LastWords)
 	defer cancel()
-	_, err := loop.Unlock(ctx, paths, client.UnlockOptions{Generation: grant.GetGeneration()})
+	_, err := loop.Unlock(ctx, paths, client.UnlockOptions{Generation: grant.GetGeneration(), Literal: true})
 	if err != nil && !errors.Is(err, client.ErrLoopEnded) {
 		a.console.Warn("warning: %s may still be locked: %v", somePaths(paths, len(paths)), err)
 	}

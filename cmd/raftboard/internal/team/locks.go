@@ -17,19 +17,19 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/workpath"
 	wirepb "raftboard/transport/pb"
 )
 
 const (
-	pathsPerQuery = 1024
-	longestPath   = 1024 // bytes
+	pathsPerQuery = workpath.PerQuery / 2 // the client may add a spelling of each
 	everyLock     = math.MaxInt32
 )
 
 type locksFlags struct {
-	check, literal bool
-	holder         string
-	limit          uint32
+	check, literal, staged bool
+	holder                 string
+	limit                  uint32
 }
 
 func (a *app) locksCommand() *cobra.Command {
@@ -39,10 +39,14 @@ func (a *app) locksCommand() *cobra.Command {
 
 --check lists only the locks of others, and exits with 4 if there is one. It succeeds without
 paths, so that a hook accepts an empty commit. With --loop, or under work, run or lock, "others"
-are all other loops. Otherwise they are all other names. This is a Git pre-commit hook:
+are all other loops. Otherwise they are all other names.
+
+--staged adds the files that the next Git commit changes, but not those that a merge brings in
+unchanged. With --check, it also exits with 4 if the lease of work or run, the lock of lock or the
+loop has ended, because others may have changed those files since. This is a Git pre-commit hook:
 
   #!/bin/sh
-  git diff --cached --name-only --no-renames -z | xargs -0 raftboard locks --check --literal --`,
+  exec raftboard locks --check --staged`,
 		Example: `raftboard lock src/api.go
 raftboard locks
 raftboard locks --check src/api.go README.md`,
@@ -52,12 +56,23 @@ raftboard locks --check src/api.go README.md`,
 			if err = cmp.Or(err, checkLimit(f.limit)); err != nil {
 				return err
 			}
-			if f.check && len(paths) == 0 {
+			if f.staged {
+				staged, err := stagedPaths(ctx)
+				if err == nil && f.check {
+					err = a.checkStillHolder(ctx)
+				}
+				if err != nil {
+					return err
+				}
+				paths = append(paths, staged...)
+			}
+			if (f.check || f.staged) && len(paths) == 0 {
 				return a.printLocks(&wirepb.LocksAnswer{}, 0, "")
 			}
 			return a.locks(ctx, paths, f)
 		}})
 	c.Flags().BoolVar(&f.check, "check", false, "exit with 4 if somebody else holds a lock on, above or below a PATH")
+	c.Flags().BoolVar(&f.staged, "staged", false, "add the files that the next Git commit changes; with --check, also refuse a caller whose lease has ended")
 	c.Flags().StringVar(&f.holder, "holder", "", "list only the locks held under this name")
 	c.Flags().Uint32Var(&f.limit, "limit", 1000, "list at most this many locks")
 	literalFlag(c, &f.literal)
@@ -83,7 +98,7 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 	}
 	for i, path := range paths { // such a file cannot be locked, but its directory can
 		paths[i] = strings.ToValidUTF8(path, "\uFFFD")
-		paths[i] = strings.ToValidUTF8(paths[i][:min(len(paths[i]), longestPath)], "")
+		paths[i] = strings.ToValidUTF8(paths[i][:min(len(paths[i]), workpath.LongestPath)], "")
 	}
 	answer, rev, err := readLocks(ctx, b, paths, q, a.remote.Reading(), int(min(f.limit, everyLock)))
 	if err != nil {

@@ -20,8 +20,12 @@ func (a *app) noteMistyped(arg string) {
 		a.console.Warn("note: %s counts as one path; put spaces between paths, not commas", render.Safe(arg))
 		return
 	}
+	if _, is := workpath.RepeatsDir("", arg); is {
+		a.console.Warn("note: %s counts from the top of the work tree, because it begins with the working directory; ./%[1]s counts from here", render.Safe(arg))
+		return
+	}
 	top, found := workpath.Top()
-	if !found || !filepath.IsLocal(arg) {
+	if !found || !filepath.IsLocal(arg) || strings.HasPrefix(arg, "./") {
 		return
 	}
 	if dir := filepath.Dir(arg); exists(filepath.Join(top, arg)) || !exists(dir) && exists(filepath.Join(top, dir)) {

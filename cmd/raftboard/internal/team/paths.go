@@ -31,16 +31,19 @@ func (a *app) boardPaths(args []string, literal bool) ([]string, error) {
 		if arg == "" {
 			return nil, exitcode.Usagef("name a file or a directory; . is the working directory", "a PATH is empty")
 		}
+		names := []string{arg}
 		if !literal {
 			if strings.Contains(arg, "*") && !exists(arg) {
 				return nil, exitcode.Usagef("name the directory, which covers everything below it; --literal takes the * as it is",
 					"%q names no file, and paths have no wildcards", arg)
 			}
 			a.noteMistyped(arg)
-			arg = workpath.Resolve("", arg)
+			names = workpath.Names("", arg)
 		}
-		if arg = path.Clean(arg); !seen[arg] {
-			paths, seen[arg] = append(paths, arg), true
+		for _, name := range workpath.Composed(names) {
+			if name = path.Clean(name); !seen[name] {
+				paths, seen[name] = append(paths, name), true
+			}
 		}
 	}
 	return paths, nil

@@ -13,11 +13,9 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/workpath"
 	wirepb "raftboard/transport/pb"
 )
-
-// pathsPerUnlock is the most that one command takes.
-const pathsPerUnlock = 256
 
 func (a *app) unlockCommand() *cobra.Command {
 	var force, literal bool
@@ -50,8 +48,8 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 		unlock = b.AttachLoop(a.g.Loop).Unlock
 	}
 	all := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
-	for part := range slices.Chunk(paths, pathsPerUnlock) {
-		r, err := cli.Settled(unlock(ctx, part, client.UnlockOptions{Force: force}))
+	for part := range slices.Chunk(paths, workpath.PerCommand) {
+		r, err := cli.Settled(unlock(ctx, part, client.UnlockOptions{Force: force, Literal: true}))
 		if err != nil {
 			if all.Tally.Changed > 0 {
 				a.console.WarnOfLoss("%s had been ended before this:", cli.CountOf(all.Tally.Changed, "lock"))

@@ -10,3 +10,13 @@ s/knows the feature levels 1 to [23], not 99/knows the feature levels 1 to \\d, 
 /^serve 'serving' --data-dir d .* --tls-cert n1.crt /{
 /--max-feature-level/!s/$/ --max-feature-level 3/
 }
+
+# The hook now goes to the file that Claude Code also reads in a subdirectory.
+s|^grep \('(?s)"PreToolUse".*'\) \.claude/settings\.json$|exec sh -c 'cat .claude/settings*.json'\nstdout \1|
+
+# In src, the path src/parser now means what the board shows under that name, and no longer src/src/parser.
+s|^exec raftboard lock src/parser src/new.go fresh/new.go$|exec raftboard lock go.mod src/new.go fresh/new.go|
+s|^stderr 'src/parser means src/src/parser here'$|stderr 'go.mod means src/go.mod here'|
+
+# The help shows a newer commit hook than this release's manual. The hook of that manual must keep working.
+s/raftboard locks --help | grep -A1 "#!\/bin\/sh"/grep -A1 "#!\/bin\/sh" "$REPO\/docs\/locks.md"/

@@ -1,0 +1,32 @@
+package client_test
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+func TestALockFollowsLinksAndComposesAccents(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir(".git", 0o700), os.Symlink("cafe\u0301", "link")); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context()
+		l := b.loop()
+		if got := mustLock(ctx, t, l, "link").Paths(); !slices.Equal(got, []string{"link", "caf\u00e9"}) {
+			t.Errorf("it locked %+q", got)
+		}
+		res, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: &boardpb.LockPaths{Paths: []string{"u\u0308"}}}})
+		ok(t, "a lock as an older client takes it", res, err)
+		res, err = l.Unlock(ctx, []string{"link", "\u00fc"}, client.UnlockOptions{})
+		if ok(t, "unlock", res, err); len(b.lockedPaths()) > 0 {
+			t.Errorf("%+q are still locked", b.lockedPaths())
+		}
+	})
+}

@@ -1,0 +1,45 @@
+"""The paths under which files are locked."""
+
+import os
+import posixpath
+import unicodedata
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path, PurePath
+
+Paths = str | PurePath | Iterable[str | PurePath]
+
+
+def path_list(paths: Paths) -> list[str]:
+    """A string is one path. A Path gets forward slashes, and accents are composed, so that all systems agree."""
+    several = [paths] if isinstance(paths, str | PurePath) else paths
+    names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
+    return [unicodedata.normalize("NFC", name) for name in names + _link_targets(names)]
+
+
+def cleaned(path: str) -> str:
+    """Spell a path as the board does. POSIX keeps two leading slashes, and the board does not."""
+    return posixpath.normpath(path).replace("//", "/")
+
+
+def _link_targets(names: list[str]) -> list[str]:
+    """Find where in the working directory's Git work tree the symbolic links among these paths lead."""
+    if (top := _work_tree()) is None:
+        return []
+    targets = []
+    for name in map(cleaned, names):
+        if os.path.isabs(name) or name.startswith("../"):
+            continue
+        with suppress(ValueError, OSError):  # A path is any text, and a link may leave the tree.
+            target = Path(os.path.realpath(top / name)).relative_to(top).as_posix()
+            if target != name and target not in names:
+                targets.append(target)
+    return targets
+
+
+def _work_tree() -> Path | None:
+    try:
+        here = Path.cwd().resolve()
+    except OSError:  # The directory was removed.
+        return None
+    return next((folder for folder in (here, *here.parents) if os.path.lexists(folder / ".git")), None)

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+)
+
+// CredentialNote says where the credential came from, if that may explain a refusal with this code. Otherwise it is "".
+func (g *Globals) CredentialNote(code boardpb.Code) string {
+	unknown, flag := code == boardpb.Code_CODE_UNAUTHENTICATED, g.credentialFlag()
+	switch {
+	case flag == "" || g.DataDir != "":
+		return ""
+	case g.hidesLogin() && (unknown || code == boardpb.Code_CODE_FORBIDDEN):
+		return fmt.Sprintf("the credential comes from %s, because %s", g.sourceOf(flag), Overruled(g.login.profile.Name, g.WinningVariables()))
+	case !unknown:
+		return ""
+	case g.login.tokenOwner != nil:
+		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login --profile %[1]s",
+			g.login.tokenOwner.Name, g.login.tokenOwner.Principal)
+	}
+	note := "the credential comes from " + g.sourceOf(flag)
+	if flag != "token" {
+		note += ", which names " + g.flags.Lookup(flag).Value.String()
+	}
+	return strings.TrimPrefix(g.login.withheld+"; "+note, "; ")
+}
+
+// credentialFlag names the flag whose credential the nodes look at, or is "".
+func (g *Globals) credentialFlag() string {
+	switch {
+	case g.TokenFile != "":
+		return "token-file"
+	case g.Token != "":
+		return "token"
+	case g.TLS.Cert != "":
+		return "cert"
+	}
+	return ""
+}
+
+// sourceOf names a global flag if it was typed, and otherwise its variable.
+func (g *Globals) sourceOf(flag string) string {
+	if g.Typed(flag) {
+		return "--" + flag
+	}
+	return VariableOf(g.flags.Lookup(flag))
+}
+
+// hidesLogin tells that a variable, which its user may have forgotten, takes the place of the profile's token.
+func (g *Globals) hidesLogin() bool {
+	p := g.login.profile
+	return p != nil && g.HasCredential() && g.TokenFile != p.TokenFile() && !g.Typed(g.credentialFlag())
+}
+
+// loginRefused tells that the nodes' hint, which asks for a bare token, is wrong for this user of a profile.
+func (g *Globals) loginRefused(err error) bool {
+	e, is := errors.AsType[*exitcode.Refused](err)
+	return is && (g.login.tokenOwner != nil || g.hidesLogin()) && e.Result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
+}

@@ -1,0 +1,2 @@
+// Package gitrepo runs git to learn what a commit will change, and to keep a file out of commits.
+package gitrepo

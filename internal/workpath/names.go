@@ -1,0 +1,98 @@
+package workpath
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Names lists the paths under which a file is locked: the one that Resolve gives, and for a symbolic link also its
+// target. The link keeps its own name, because a caller who cannot see the files locks only that.
+func Names(dir, path string) []string {
+	if fromTop, is := RepeatsDir(dir, path); is {
+		path = fromTop
+	}
+	names, full := []string{Resolve(dir, path)}, absolute(dir, path)
+	if target := targetOf(full); target != full {
+		names = append(names, Resolve(dir, target))
+	}
+	return slices.Compact(names)
+}
+
+// WithTargets takes paths from the top of the working directory's tree, and adds where in that tree their links lead.
+func WithTargets(paths []string) []string {
+	top, found := topFor("")
+	if !found {
+		return paths
+	}
+	all := slices.Clone(paths)
+	for _, path := range paths {
+		if !filepath.IsLocal(path) {
+			continue
+		}
+		full := filepath.Join(top, path)
+		target := targetOf(full)
+		if name, inTree := below(top, target); inTree && target != full && !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// RepeatsDir recognizes a path that was copied from the board into a subdirectory, such as pkg/a.txt in pkg when there
+// is no pkg/pkg. It returns the file that is meant.
+func RepeatsDir(dir, path string) (file string, is bool) {
+	top, found := topFor(dir)
+	here, _ := below(top, absolute(dir, "."))
+	if !found || here == "." || !strings.HasPrefix(composed(filepath.ToSlash(path))+"/", composed(here)+"/") || exists(absolute(dir, here)) {
+		return "", false
+	}
+	return filepath.Join(top, path), true
+}
+
+// OnlyFromTop returns the file that a path names from the top of the work tree, if its directory exists only from there.
+func OnlyFromTop(dir, path string) (file string, found bool) {
+	top, found := topFor(dir)
+	if _, settled := RepeatsDir(dir, path); settled || !found || !filepath.IsLocal(path) || strings.HasPrefix(filepath.ToSlash(path), "./") {
+		return "", false
+	}
+	file = filepath.Join(top, path)
+	return file, exists(filepath.Dir(file)) && !exists(absolute(dir, filepath.Dir(path)))
+}
+
+// topFor is the top from which the files of a directory count.
+func topFor(dir string) (top string, found bool) {
+	if top, found = TopAbove(dir); found {
+		top = outsideSubmodules(top)
+	}
+	return top, found
+}
+
+func absolute(dir, path string) string {
+	base, err := filepath.Abs(dir)
+	if err != nil || filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(followLinks(base), path)
+}
+
+// targetOf follows all links of an absolute path, also to a file that does not exist yet. A circle leads nowhere.
+func targetOf(path string) string {
+	const mostLinks = 40 // as in Linux
+	target := path
+	for range mostLinks {
+		target = followLinks(target)
+		next, err := os.Readlink(target)
+		if err != nil {
+			return target
+		}
+		target = absolute(filepath.Dir(target), next)
+	}
+	return path
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

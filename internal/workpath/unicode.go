@@ -1,0 +1,45 @@
+package workpath
+
+import (
+	"slices"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// These are the board's limits on paths.
+const (
+	PerCommand  = 256
+	PerQuery    = 1024
+	LongestPath = 1024 // bytes
+)
+
+// Composed spells paths in Unicode's form NFC, because macOS often writes é as two characters. The state machine
+// cannot do this: its decisions must not depend on the version of Unicode that a binary knows.
+func Composed(paths []string) []string {
+	out := make([]string, len(paths))
+	for i, path := range paths {
+		out[i] = composed(path)
+	}
+	return out
+}
+
+func composed(path string) string {
+	if spelled := norm.NFC.String(path); len(spelled) <= LongestPath { // a few characters grow
+		return spelled
+	}
+	return path
+}
+
+// Spellings is Composed for finding or ending locks. While the list is shorter than most, it adds the forms in which
+// a client of version 0.3.0 may have locked the same files.
+func Spellings(paths []string, most int) []string {
+	all := Composed(paths)
+	for i, path := range paths {
+		for _, other := range []string{path, norm.NFD.String(path)} {
+			if other != all[i] && len(all) < most && len(other) <= LongestPath && !slices.Contains(all, other) {
+				all = append(all, other)
+			}
+		}
+	}
+	return all
+}
