@@ -122,6 +122,8 @@ func TestACancelStartsNothingAndEndsEvenIfItsCallerHasGone(t *testing.T) {
 	if c := r.board().Counts()[0]; c.Cancelled != 4000 || r.board().Head().Counters.Claims != 0 {
 		t.Errorf("the cancel left %v after %v", c, r.board().Head().Counters)
 	}
+	r.postMany(200, &boardpb.Item{Key: "claims/a-%d"})
+	r.apply(first) // another caller of the same name
 	if rest := r.apply(nextStepOf(first, got)); got.Tally.Changed+rest.Tally.Changed != 4000 || rest.Key != "" {
 		t.Errorf("the caller heard %v, and when it came back %v", got, rest)
 	}
@@ -186,5 +188,52 @@ func TestAnEntryPutsOffLargeCommandsBeyondItsBudgetAndTakesSmallOnes(t *testing.
 	got := r.fsm.Apply(r.entry(append(commands, r.command("claim_next claims/*"))...)).(*Applied).Results
 	if got[0].Tally.GetChanged() != 100 || !got[39].WaitsForJob() || got[40].Outcome != boardpb.Outcome_OUTCOME_OK {
 		t.Errorf("the first cancel was answered %v, the last %v, and the claim %v", got[0], got[39], got[40])
+	}
+}
+
+func TestAForkDoesNotCopyHalfACancel(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postPairs(1000)
+	r.fsm.Apply(r.entry(r.command("board.fork default copy"), r.command(`op cancel_items {items {pattern: "claims/*"}}`)))
+	for r.fsm.View().Overdue() {
+		tick := tickCommand()
+		tick.GetTick().FinishJob = r.fsm.View().PreparedJob()
+		r.apply(tick)
+	}
+	if c := r.fsm.View().Board("copy").Counts()[0]; c.Ready != 1000 || c.Blocked != 1000 {
+		t.Errorf("the fork has %v", c)
+	}
+}
+
+func TestAnUnsettledBoardHoldsUpNeitherExpiriesNorCompletions(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postMany(100, &boardpb.Item{Key: "claims/a-%d"})
+	for i := range state.ExpiriesPerEntry + 1 {
+		c := r.command("claim_next claims/none-* wait=1s key=k%d", i)
+		c.Loop = r.open("w1", fmt.Sprint(i))
+		r.apply(c)
+	}
+	r.must("claim claims/short 2s")
+	r.must("claim claims/long 1h")
+	inSmallSteps(r.fsm)
+	r.must(`op cancel_items {items {pattern: "claims/a-*"}}`)
+	r.now += 3000
+	if r.apply(tickCommand()); r.board().Counts()[0].Held != 1 {
+		t.Error("a lease has outlived its time")
+	}
+	got := r.must(`op work_batch {steps {claim_next {pattern: "claims/*"}} steps {complete {key: "claims/long" generation: 1}}}`).Results
+	if got[0].Field != boardpb.FieldAnswerFull || got[1].Outcome != boardpb.Outcome_OUTCOME_OK {
+		t.Errorf("a batch was answered %v", got)
+	}
+}
+
+func TestOpeningAnOpenQueueLeavesNothingToDo(t *testing.T) {
+	r := newRoomyQueue(t)
+	const open = `op queue_set {pattern: "claims/page-*" open: true}`
+	r.must(open)
+	r.postMany(20, &boardpb.Item{Key: "claims/report-%d", After: []string{"claims/page-*"}})
+	inSmallSteps(r.fsm)
+	if r.must(open); r.board().Unsettled() {
+		t.Error("the board looks at each follower again")
 	}
 }

@@ -118,7 +118,9 @@ func (m *machine) expire(c *boardpb.Command) {
 		return // nearly always
 	}
 	due := s.Due(m.room)
-	m.room -= len(due)
+	if m.room -= len(due); s.AnyUnsettled() { // or each command of the entry would pass over the same waits
+		m.room = 0
+	}
 	if planted.Bug("M10") { // the bug: the order of a map
 		due = planted.Jumbled(due)
 	}

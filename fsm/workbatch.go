@@ -59,8 +59,11 @@ func (m *machine) workStep(c *boardpb.Command) *boardpb.Result {
 func (m *machine) tryStep(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	defer recovered(x, &r)
 	full := m.steps.Full()
-	if o := c.GetClaimNext(); o != nil && (full || x.Unsettled()) {
-		return board.AnswerFull(o)
+	if o := c.GetClaimNext(); o != nil && (full || x.Unsettled()) { // clients of every release claim again after this answer
+		if r = board.AnswerFull(o); !full {
+			r.Message, r.Hint = "nothing was claimed, because the board is changing many items", "claim again in the next batch"
+		}
+		return r
 	}
 	return m.conclude(x, c, m.steps.Run(x), full)
 }

@@ -21,9 +21,10 @@ func isForgotten(now int64, b *boardpb.Backlog) bool {
 
 // listProgress is which rows of a list the board has taken, while one Enqueue brings a part of it.
 type listProgress struct {
-	part    *boardpb.Backlog // of the Enqueue; nil: its items are of no list
-	sent    uint64           // how far earlier parts got
-	skipped rowRanges        // rows that were sent and not posted, because their keys were in use
+	part     *boardpb.Backlog // of the Enqueue; nil: its items are of no list
+	sent     uint64           // how far earlier parts got
+	skipped  rowRanges        // rows that were sent and not posted, because their keys were in use
+	replaces bool             // see replacesList
 }
 
 func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {

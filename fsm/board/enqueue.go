@@ -39,6 +39,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	tally := &boardpb.Tally{}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: tally}
 	progress := progressOf(x, o.Backlog)
+	progress.replaces = replacesList(x, o)
 	var waiting []string // the posted items that wait for others
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
@@ -112,7 +113,7 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	}
 	onBoard := !different || !x.AtLevel(state.Level3)
 	if row >= progress.sent {
-		expectDependents(x, item)
+		expectDependents(x, item, progress.replaces)
 	}
 	if onBoard && !taken {
 		dependentArrived(x, item)

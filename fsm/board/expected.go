@@ -38,9 +38,6 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 		l.ExpectedDependents = max(l.ExpectedDependents, n)
 		return
 	}
-	if x.Command().GetEnqueue().GetBacklog() == nil { // a list that is posted afresh replaces its interrupted run
-		l.ExpectedBy = nil
-	}
 	mark, lists := listMark(x), slices.Clone(l.ExpectedBy)
 	at, replaced := expectedOf(l, mark)
 	if at >= 0 {
@@ -50,10 +47,28 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 	l.ExpectedBy = append(lists[max(0, len(lists)+1-maxExpectingLists):], mark|uint64(n))
 }
 
+// replacesList tells whether an Enqueue takes the place of an interrupted list, whose rest will then never come.
+// It is posted afresh, or most of its rows are there already, as those of a corrected file are.
+func replacesList(x *state.Txn, o *boardpb.Enqueue) bool {
+	if !x.AtLevel(state.Level4) || !slices.ContainsFunc(o.Items, func(item *boardpb.Item) bool { return item.ExpectedDependents > 0 }) {
+		return false
+	}
+	existing := 0
+	for _, item := range o.Items {
+		if itemExists(x, item.Key) {
+			existing++
+		}
+	}
+	return o.Backlog == nil || 2*existing > len(o.Items)
+}
+
 // expectDependents keeps an item that was on the board before this list until the list's items need it.
-func expectDependents(x *state.Txn, item *boardpb.Item) {
+func expectDependents(x *state.Txn, item *boardpb.Item, replaces bool) {
 	if l := x.Lease(item.Key); l.Posted && (l.ExpectedDependents < item.ExpectedDependents || item.ExpectedDependents > 0 && x.AtLevel(state.Level4)) {
 		next := state.CloneLease(l)
+		if replaces {
+			next.ExpectedBy, next.ExpectedDependents = nil, 0
+		}
 		expect(x, next, item.ExpectedDependents)
 		x.PutLease(next)
 	}

@@ -20,6 +20,7 @@ func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 		s.PutJob(&boardpb.Job{Id: s.Applied(), Command: c,
 			Cluster: &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores,
 				MemoryBudgetBytes: jobBudget(s)}})
+		s.Budget().Spend(s.Budget().Whole()) // a fork copies its source as this entry leaves it, so no cancel may begin there
 	} else if j.Command != c {
 		return behindJob(j.Command)
 	}

@@ -11,7 +11,7 @@ import (
 // statuses that are out of date, or its work can be large and this entry has none left. The node that took it in
 // sends it again.
 func PutOff(x *state.Txn) *boardpb.Result {
-	if x.Unsettled() && ReadsStatuses(x) || x.Budget().Spent() && changesManyItems(x.Command()) {
+	if c := x.Command(); (x.Unsettled() || x.Budget().Spent() && (changesManyItems(c) || c.GetDelete() != nil)) && ReadsStatuses(x) {
 		return busyWithItems(x.BoardName())
 	}
 	return nil
@@ -37,6 +37,8 @@ func changesManyItems(c *boardpb.Command) bool {
 	case *boardpb.Command_CancelItems, *boardpb.Command_RetryItems, *boardpb.Command_EditItems, *boardpb.Command_Purge,
 		*boardpb.Command_Reopen, *boardpb.Command_Unpark:
 		return true
+	case *boardpb.Command_QueueSet:
+		return o.QueueSet != nil && o.QueueSet.Open != nil
 	case *boardpb.Command_Enqueue:
 		return slices.ContainsFunc(o.Enqueue.GetItems(), func(item *boardpb.Item) bool { return len(item.GetNeeds())+len(item.GetAfter()) > 0 })
 	}
@@ -52,7 +54,7 @@ func ReadsStatuses(x *state.Txn) (reads bool) {
 		case *boardpb.ClaimNext:
 			reads = true
 		case *boardpb.WorkBatch:
-			reads = len(o.GetSteps()) > 0 && o.Steps[0].GetClaimNext() != nil
+			reads = !slices.ContainsFunc(o.GetSteps(), func(step *boardpb.WorkStep) bool { return step.GetClaimNext() == nil })
 		case *boardpb.Claim:
 			reads = reads || slices.ContainsFunc(state.ClaimedKeys(o), func(key string) bool {
 				l := x.Lease(key)

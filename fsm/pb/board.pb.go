@@ -1308,7 +1308,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -11874,6 +11874,7 @@ type Removed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Groups        []*RemovedGroup        `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`          // at most 64, by segments and then by prefix
 	Incomplete    bool                   `protobuf:"varint,2,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // the board had forgotten keys before it began to count
+	Runs          []*EndedRun            `protobuf:"bytes,3,rep,name=runs,proto3" json:"runs,omitempty"`              // at most 16, the oldest first (feature level 4)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11922,6 +11923,66 @@ func (x *Removed) GetIncomplete() bool {
 	return false
 }
 
+func (x *Removed) GetRuns() []*EndedRun {
+	if x != nil {
+		return x.Runs
+	}
+	return nil
+}
+
+// EndedRun says that a last step was done and has been removed. The items that it came after are no match for the next one.
+type EndedRun struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Rev           uint64                 `protobuf:"varint,2,opt,name=rev,proto3" json:"rev,omitempty"` // at which the step was done
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndedRun) Reset() {
+	*x = EndedRun{}
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndedRun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndedRun) ProtoMessage() {}
+
+func (x *EndedRun) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
+func (*EndedRun) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *EndedRun) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *EndedRun) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
 // RemovedGroup counts the removed items whose keys have so many segments and start with a prefix.
 type RemovedGroup struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -11938,7 +11999,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11950,7 +12011,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11963,7 +12024,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -12026,7 +12087,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12038,7 +12099,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12051,7 +12112,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -12132,7 +12193,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12144,7 +12205,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12157,7 +12218,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Steered) GetId() string {
@@ -12221,7 +12282,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12233,7 +12294,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12246,7 +12307,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -12394,7 +12455,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12406,7 +12467,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12419,7 +12480,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -12907,7 +12968,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12919,7 +12980,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12932,7 +12993,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -13045,7 +13106,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13057,7 +13118,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13070,7 +13131,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Need) GetKey() string {
@@ -13105,7 +13166,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13117,7 +13178,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13130,7 +13191,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -13168,7 +13229,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13180,7 +13241,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13193,7 +13254,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -13270,7 +13331,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13282,7 +13343,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13295,7 +13356,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *BoardHead) GetName() string {
@@ -13524,7 +13585,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13536,7 +13597,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13549,7 +13610,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Execution) GetId() string {
@@ -13614,7 +13675,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13626,7 +13687,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13639,7 +13700,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -13698,7 +13759,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13710,7 +13771,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13723,7 +13784,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -13872,7 +13933,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13884,7 +13945,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13897,7 +13958,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -13939,7 +14000,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13951,7 +14012,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13964,7 +14025,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -13992,7 +14053,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14004,7 +14065,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14017,7 +14078,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -14090,7 +14151,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14102,7 +14163,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14115,7 +14176,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -14697,7 +14758,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14709,7 +14770,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14722,7 +14783,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Job) GetId() uint64 {
@@ -14766,7 +14827,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14778,7 +14839,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14791,7 +14852,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Floor) GetKey() string {
@@ -14826,7 +14887,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14838,7 +14899,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14851,7 +14912,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -14880,7 +14941,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14892,7 +14953,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14905,7 +14966,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -15959,12 +16020,16 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05heard\x18\x05 \x01(\x04R\x05heard\x12)\n" +
 	"\x10fence_rejections\x18\x06 \x01(\x04R\x0ffenceRejections\x12\x12\n" +
 	"\x04work\x18\a \x03(\x04R\x04work\x127\n" +
-	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"c\n" +
+	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"\x95\x01\n" +
 	"\aRemoved\x128\n" +
 	"\x06groups\x18\x01 \x03(\v2 .raftboard.board.v1.RemovedGroupR\x06groups\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x02 \x01(\bR\n" +
-	"incomplete\"\xbc\x01\n" +
+	"incomplete\x120\n" +
+	"\x04runs\x18\x03 \x03(\v2\x1c.raftboard.board.v1.EndedRunR\x04runs\"6\n" +
+	"\bEndedRun\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x10\n" +
+	"\x03rev\x18\x02 \x01(\x04R\x03rev\"\xbc\x01\n" +
 	"\fRemovedGroup\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\rR\bsegments\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
@@ -16528,7 +16593,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 16)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -16651,56 +16716,57 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Counters)(nil),         // 118: raftboard.board.v1.Counters
 	(*Usage)(nil),            // 119: raftboard.board.v1.Usage
 	(*Removed)(nil),          // 120: raftboard.board.v1.Removed
-	(*RemovedGroup)(nil),     // 121: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 122: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 123: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 124: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 125: raftboard.board.v1.Result
-	(*Tally)(nil),            // 126: raftboard.board.v1.Tally
-	(*Need)(nil),             // 127: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 128: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 129: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 130: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 131: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 132: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 133: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 134: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 135: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 136: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 137: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 138: raftboard.board.v1.Job
-	(*Floor)(nil),            // 139: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 140: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 141: raftboard.board.v1.Wording
-	(*Post)(nil),             // 142: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 143: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 144: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 145: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 146: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 147: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 148: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 149: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 150: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 151: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 152: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 153: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 154: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 155: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 156: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 157: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 158: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 159: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 160: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 161: raftboard.board.v1.MarkRead
-	(*FileSettings)(nil),     // 162: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 163: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 164: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 165: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 166: raftboard.board.v1.Watermark
-	(*File)(nil),             // 167: raftboard.board.v1.File
-	(*FileChange)(nil),       // 168: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 169: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 170: raftboard.board.v1.Member
+	(*EndedRun)(nil),         // 121: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 122: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 123: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 124: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 125: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 126: raftboard.board.v1.Result
+	(*Tally)(nil),            // 127: raftboard.board.v1.Tally
+	(*Need)(nil),             // 128: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 129: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 130: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 131: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 132: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 133: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 134: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 135: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 136: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 137: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 138: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 139: raftboard.board.v1.Job
+	(*Floor)(nil),            // 140: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 141: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 142: raftboard.board.v1.Wording
+	(*Post)(nil),             // 143: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 144: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 145: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 146: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 147: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 148: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 149: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 150: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 151: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 152: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 153: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 154: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 155: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 156: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 157: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 158: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 159: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 160: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 161: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 162: raftboard.board.v1.MarkRead
+	(*FileSettings)(nil),     // 163: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 164: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 165: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 166: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 167: raftboard.board.v1.Watermark
+	(*File)(nil),             // 168: raftboard.board.v1.File
+	(*FileChange)(nil),       // 169: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 170: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 171: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -16758,32 +16824,32 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	94,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	95,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	96,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	142, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	143, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	144, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	145, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	146, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	147, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	148, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	149, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	150, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	151, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	152, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	153, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	154, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	155, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	156, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	157, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	158, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	159, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	160, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	143, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	144, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	145, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	146, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	147, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	148, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	149, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	150, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	151, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	152, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	153, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	154, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	155, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	156, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	157, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	158, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	159, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	160, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	161, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	73,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	74,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	75,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	77,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
 	82,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
 	83,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	161, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	162, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	63,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	115, // 82: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	17,  // 83: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
@@ -16805,13 +16871,13 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	61,  // 99: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	62,  // 100: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	92,  // 101: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	142, // 102: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	150, // 103: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	151, // 104: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	152, // 105: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	153, // 106: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	154, // 107: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	155, // 108: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	143, // 102: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	151, // 103: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	152, // 104: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	153, // 105: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	154, // 106: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	155, // 107: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	156, // 108: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
 	48,  // 109: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	50,  // 110: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	54,  // 111: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
@@ -16846,7 +16912,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	88,  // 140: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	3,   // 141: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
 	100, // 142: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	162, // 143: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	163, // 143: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	9,   // 144: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	42,  // 145: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	105, // 146: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
@@ -16861,7 +16927,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	110, // 155: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
 	56,  // 156: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
 	57,  // 157: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	158, // 158: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	159, // 158: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
 	82,  // 159: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
 	10,  // 160: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	11,  // 161: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
@@ -16873,79 +16939,80 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	115, // 167: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
 	17,  // 168: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
 	70,  // 169: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	121, // 170: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	15,  // 171: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	20,  // 172: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	126, // 173: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	10,  // 174: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 175: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	141, // 176: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	108, // 177: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	124, // 178: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	110, // 179: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	128, // 180: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	125, // 181: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 182: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	126, // 183: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	127, // 184: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	110, // 185: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 186: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	81,  // 187: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	84,  // 188: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	163, // 189: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 190: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 191: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	117, // 192: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	101, // 193: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	118, // 194: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	164, // 195: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	97,  // 196: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	98,  // 197: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 198: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 199: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	136, // 200: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	130, // 201: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	102, // 202: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	109, // 203: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	111, // 204: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	113, // 205: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	114, // 206: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	135, // 207: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	140, // 208: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	134, // 209: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	103, // 210: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	104, // 211: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	106, // 212: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	119, // 213: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	139, // 214: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	37,  // 215: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	97,  // 216: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	98,  // 217: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	99,  // 218: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	133, // 219: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	132, // 220: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	97,  // 221: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	131, // 222: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	112, // 223: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	165, // 224: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	166, // 225: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	167, // 226: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	168, // 227: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	169, // 228: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	170, // 229: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	138, // 230: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	102, // 231: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	120, // 232: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	79,  // 233: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	122, // 234: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	123, // 235: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	20,  // 236: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	117, // 237: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	238, // [238:238] is the sub-list for method output_type
-	238, // [238:238] is the sub-list for method input_type
-	238, // [238:238] is the sub-list for extension type_name
-	238, // [238:238] is the sub-list for extension extendee
-	0,   // [0:238] is the sub-list for field type_name
+	122, // 170: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	121, // 171: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	15,  // 172: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	20,  // 173: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	127, // 174: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	10,  // 175: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 176: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	142, // 177: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	108, // 178: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	125, // 179: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	110, // 180: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	129, // 181: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	126, // 182: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 183: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	127, // 184: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	128, // 185: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	110, // 186: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 187: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	81,  // 188: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	84,  // 189: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	164, // 190: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 191: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 192: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	117, // 193: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	101, // 194: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	118, // 195: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	165, // 196: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	97,  // 197: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	98,  // 198: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 199: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 200: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	137, // 201: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	131, // 202: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	102, // 203: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	109, // 204: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	111, // 205: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	113, // 206: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	114, // 207: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	136, // 208: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	141, // 209: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	135, // 210: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	103, // 211: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	104, // 212: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	106, // 213: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	119, // 214: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	140, // 215: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	37,  // 216: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	97,  // 217: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	98,  // 218: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	99,  // 219: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	134, // 220: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	133, // 221: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	97,  // 222: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	132, // 223: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	112, // 224: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	166, // 225: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	167, // 226: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	168, // 227: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	169, // 228: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	170, // 229: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	171, // 230: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	139, // 231: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	102, // 232: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	120, // 233: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	79,  // 234: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	123, // 235: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	124, // 236: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	20,  // 237: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	117, // 238: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	239, // [239:239] is the sub-list for method output_type
+	239, // [239:239] is the sub-list for method input_type
+	239, // [239:239] is the sub-list for extension type_name
+	239, // [239:239] is the sub-list for extension extendee
+	0,   // [0:239] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -17080,8 +17147,8 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[79].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[109].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[121].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[110].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[122].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -17125,7 +17192,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      16,
-			NumMessages:   126,
+			NumMessages:   127,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

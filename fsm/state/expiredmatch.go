@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,22 +21,49 @@ func (x *Txn) matchesRemoved(p Pattern) bool {
 	})
 }
 
-// CountRemovedItem counts an item that this Txn has removed, by retention or else by a purge. A last step that was
-// done takes its run with it.
+// CountRemovedItem counts an item that this Txn has removed, by retention or else by a purge.
 func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 	one, isMatch := removedKeyGroup(l.Key), byRetention && l.Posted && x.AtLevel(Level4)
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
-		if isMatch = isMatch && !p.Match(l.Key); isDone(l) {
-			x.EndRun(p, l.EndedWallMs, true)
-		}
+		isMatch = isMatch && !p.Match(l.Key) // it would be the first match of its own successor
 	})
+	removed, _ := lookup(x, removedTable, removedKey)
+	for _, run := range removed.GetRuns() {
+		if isMatch && l.Rev <= run.Rev {
+			p, _ := ParsePattern(run.Pattern)
+			isMatch = !p.Match(l.Key)
+		}
+	}
 	if isMatch && l.Cancelled {
 		one.CancelledWallMs = max(1, l.EndedWallMs)
 	} else if isMatch {
 		one.DoneWallMs = max(1, l.EndedWallMs)
 	}
 	x.countRemoved(one)
+}
+
+// maxEndedRuns bounds the patterns whose runs a board remembers as over.
+const maxEndedRuns = 16
+
+// endRunsOf runs when an item goes. A last step that was done takes its run with it, also those items of the run
+// that retention removes later.
+func (x *Txn) endRunsOf(l *boardpb.Lease) {
+	if !isDone(l) || !x.AtLevel(Level4) {
+		return
+	}
+	Patterns(l.After, func(entry string, _ uint32) {
+		p, _ := ParsePattern(entry)
+		x.EndRun(p, l.EndedWallMs, true)
+		old, _ := lookup(x, removedTable, removedKey)
+		ended, runs := &boardpb.EndedRun{Pattern: strings.Clone(entry), Rev: l.Rev}, slices.Clone(old.GetRuns())
+		if i := slices.IndexFunc(runs, func(run *boardpb.EndedRun) bool { return run.Pattern == entry }); i >= 0 {
+			ended.Rev = max(ended.Rev, runs[i].Rev)
+			runs = slices.Delete(runs, i, i+1)
+		}
+		removedTable.put(x, removedKey, &boardpb.Removed{Groups: old.GetGroups(), Incomplete: old.GetIncomplete() || old == nil && x.head.forgottenRev > 0,
+			Runs: append(runs[max(0, len(runs)+1-maxEndedRuns):], ended)}, false)
+	})
 }
 
 // EndRun stops the removed items of a pattern that had ended by a wall time from counting as a first match: the
@@ -55,7 +83,7 @@ func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
 		if cancelledOver {
 			g.CancelledWallMs = 0
 		}
-		removed = &boardpb.Removed{Groups: slices.Clone(removed.Groups), Incomplete: removed.Incomplete}
+		removed = &boardpb.Removed{Groups: slices.Clone(removed.Groups), Incomplete: removed.Incomplete, Runs: removed.Runs}
 		removed.Groups[i] = g
 		removedTable.put(x, removedKey, removed, false)
 	}

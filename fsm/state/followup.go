@@ -66,6 +66,12 @@ func (v *View) Unsettled() bool { return v.unsettled }
 // UnsettledBoards lists the boards that have follow-ups, by name.
 func (s *State) UnsettledBoards() []string { return slices.Sorted(maps.Keys(s.unsettled)) }
 
+// waitsToSettle keeps the waits of an unsettled board from timing out, since their items may not be unblocked yet.
+func (s *State) waitsToSettle(d Deadline) bool { return d.Kind == DeadlineWait && s.unsettled[d.Board] }
+
+// AnyUnsettled tells whether any board has follow-ups.
+func (s *State) AnyUnsettled() bool { return len(s.unsettled) > 0 }
+
 func (s *State) noteFollowUps(b *board) {
 	if followUpTable.on(b).len() > 0 {
 		s.unsettled[b.name] = true

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"strings"
+
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -51,12 +53,12 @@ func (x *Txn) PutSteered(v *boardpb.Steered) {
 	if v.Rev = x.Head(); x.Steered(v.Id) == nil && steeredTable.on(x.b).len() >= maxSteered {
 		var oldest *boardpb.Steered
 		steeredTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Steered]) bool {
-			if oldest == nil || r.newest().Rev < oldest.Rev {
+			if isOlder := oldest == nil || r.newest().Rev < oldest.Rev; isOlder && !strings.HasPrefix(v.Id, r.newest().Id) { // not the one that v is moved from
 				oldest = r.newest()
 			}
 			return true
 		})
-		x.DropSteered(oldest.Id)
+		x.DropSteered(oldest.GetId())
 	}
 	steeredTable.put(x, v.Id, v, false)
 }

@@ -107,6 +107,7 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 // constant: the same for feature level 4.
 var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Lease":          48,
+	"Removed":        3,
 	"RemovedGroup":   5,
 	"SnapshotRecord": 75,
 }

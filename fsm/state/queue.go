@@ -127,6 +127,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
 		l.LostNeed, l.ExpectedBy = 0, nil
 		x.noteLost(old)
+		x.endRunsOf(old)
 	case !old.GetPosted() && x.AtLevel(Level2):
 		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {

@@ -36,6 +36,10 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 			e.i64(g.CancelledWallMs)
 		}
 	}
+	for _, run := range v.Runs {
+		e.textField(MaxKeySegments+1, run.Pattern)
+		e.u64(run.Rev)
+	}
 	return e.sum()
 }
 
@@ -43,7 +47,8 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 // or did so at a level that did not count.
 func (x *Txn) startCounting() {
 	if x.AtLevel(Level3) && x.head.forgottenRev == 0 {
-		removedTable.put(x, removedKey, &boardpb.Removed{}, false)
+		old, _ := lookup(x, removedTable, removedKey)
+		removedTable.put(x, removedKey, &boardpb.Removed{Runs: old.GetRuns()}, false)
 	}
 }
 
@@ -65,7 +70,7 @@ func (x *Txn) countRemoved(one *boardpb.RemovedGroup) {
 		return
 	}
 	old, _ := lookup(x, removedTable, removedKey)
-	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), one), Incomplete: old == nil || old.Incomplete}, false)
+	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), one), Incomplete: old == nil || old.Incomplete, Runs: old.GetRuns()}, false)
 }
 
 func compareGroups(a, b *boardpb.RemovedGroup) int {
@@ -162,7 +167,7 @@ func (f *forking) removed() {
 func (s *soundness) removed() {
 	removed, _ := removedTable.on(s.b).get(removedKey)
 	groups := removed.GetGroups()
-	s.must(len(groups) <= maxRemovedGroups && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, func(g *boardpb.RemovedGroup) bool {
+	s.must(len(removed.GetRuns()) <= maxEndedRuns && len(groups) <= maxRemovedGroups && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, func(g *boardpb.RemovedGroup) bool {
 		return g.Segments > MaxKeySegments || strings.Count(g.Prefix, "/") >= int(g.Segments) || len(g.Prefix) > MaxKeyBytes || g.Count >= most/maxRemovedGroups
 	}), "its counts of removed items are not valid")
 }

@@ -120,8 +120,10 @@ func (x *Txn) Remove(key string) (version uint64) {
 	if x.Key(key).Live() {
 		x.head.keys--
 	}
-	x.noteLost(x.Lease(key))
-	x.linkNeeds(x.Lease(key), nil)
+	l := x.Lease(key)
+	x.noteLost(l)
+	x.endRunsOf(l)
+	x.linkNeeds(l, nil)
 	x.forget(key, x.Rev())
 	x.head.versionFloor = max(x.head.versionFloor, version)
 	return version

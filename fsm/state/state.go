@@ -309,7 +309,7 @@ func (s *State) AnyDue() bool {
 func (s *State) Due(limit int) []Deadline {
 	due := s.dueOf(s.deadlines.Scan, limit)
 	s.delaysInGrace(func(d Deadline) bool {
-		if len(due) < limit {
+		if len(due) < limit && !s.waitsToSettle(d) {
 			due = append(due, d)
 		}
 		return len(due) < limit
@@ -328,7 +328,9 @@ func (s *State) dueOf(scan func(func(Deadline) bool), limit int) (due []Deadline
 		if len(due) == limit || !s.Passed(d.T) {
 			return false
 		}
-		due = append(due, d)
+		if !s.waitsToSettle(d) {
+			due = append(due, d)
+		}
 		return true
 	})
 	return due

@@ -38,8 +38,11 @@ func commandID(x *state.Txn) string {
 // countsFor finds the counts that the Txn's command comes to fetch, or returns nil.
 func countsFor(x *state.Txn) *boardpb.Steered {
 	if from := selectionOf(x.Command()).GetFrom(); from != "" {
-		if counts := x.Steered(commandID(x)); counts.GetTold() == from {
-			return counts
+		id := commandID(x)
+		for _, counts := range []*boardpb.Steered{x.Steered(id + from), x.Steered(id)} {
+			if counts.GetTold() == from {
+				return counts
+			}
 		}
 	}
 	return nil
@@ -62,7 +65,12 @@ func begin(x *state.Txn) *boardpb.Result {
 	r := takeStep(x)
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Key != "" {
 		x.PutSteering(nextStep(x.Command(), r))
-		x.PutSteered(&boardpb.Steered{Id: commandID(x), Told: r.Key, From: r.Key})
+		id := commandID(x)
+		if earlier := proto.CloneOf(x.Steered(id)); earlier != nil && earlier.Told != r.Key { // its caller may still come for them
+			earlier.Id += earlier.Told
+			x.PutSteered(earlier)
+		}
+		x.PutSteered(&boardpb.Steered{Id: id, Told: r.Key, From: r.Key})
 	}
 	return r
 }

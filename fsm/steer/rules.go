@@ -31,7 +31,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		x.PutRule(rule)
 	}
 	switch {
-	case op.Open == nil:
+	case op.Open == nil, *op.Open && old.Open && x.AtLevel(state.Level4):
 	case *op.Open:
 		x.QueueOpened(p)
 	case x.QueueFinished(p) && !old.Open:
