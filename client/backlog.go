@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/keyset"
 )
 
 // The board's limits for items and for one Enqueue.
@@ -39,39 +40,58 @@ func refuseItem(index int, code boardpb.Code, hint, format string, args ...any) 
 	return &ItemError{Index: index, Err: &Error{Result: &boardpb.Result{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint}}}
 }
 
-// backlog is a list of items that was checked and put in the order of posting.
+// backlog is a list of items that was checked and put in the order of posting. It keeps no values.
 type backlog struct {
-	items      []*boardpb.Item // the caller's, which stay unchanged
-	index      map[string]int  // by key
-	needs      [][]string      // of each item, without repeats
-	after      [][]string      // likewise
-	sizes      []int32         // of each item, encoded
-	dependents map[string]uint32
-	order      []int // indexes, prerequisites first
+	item       func(int) (*boardpb.Item, error) // the caller's items, which stay unchanged
+	keys       keyset.Set                       // numbered like the items
+	waits      []*waitsFor                      // of each item
+	bytes      []uint32                         // that each item takes of the board
+	assigned   []bool
+	needed     keyset.Set // the keys that items wait for
+	dependents []uint32   // of each of those
+	order      []int      // indexes, prerequisites first
 }
+
+// waitsFor holds the needs of an item and then its after entries, each without repeats.
+type waitsFor struct {
+	entries []string
+	needs   int
+}
+
+func (l *backlog) needs(i int) []string { return l.waits[i].entries[:l.waits[i].needs] }
+func (l *backlog) after(i int) []string { return l.waits[i].entries[l.waits[i].needs:] }
 
 const groupHint = "split them into groups, and put an item for each group in between"
 
-func newBacklog(items []*boardpb.Item) (*backlog, error) {
-	l := &backlog{items: items, index: make(map[string]int, len(items)), dependents: map[string]uint32{},
-		needs: make([][]string, len(items)), after: make([][]string, len(items)), sizes: make([]int32, len(items))}
-	for i, item := range items {
+func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, error) {
+	l := &backlog{item: itemAt, waits: slices.Repeat([]*waitsFor{{}}, count), bytes: make([]uint32, count), assigned: make([]bool, count)}
+	for i := range count {
+		item, err := itemAt(i)
+		if err != nil {
+			return nil, err
+		}
 		key := item.GetKey()
 		if key == "" {
 			return nil, refuseItem(i, boardpb.Code_CODE_BAD_KEY, "give each item its own key", "the item has no key")
 		}
-		if first, taken := l.index[key]; taken {
+		if first, added := l.keys.Add(key); !added {
 			return nil, refuseItem(i, boardpb.Code_CODE_BAD_REQUEST, "give each item its own key", "%s is also the key of item %d", key, first)
 		}
-		l.index[key], l.needs[i], l.after[i] = i, withoutRepeats(item.Needs), withoutRepeats(item.After)
+		needs := withoutRepeats(item.Needs)
+		entries := slices.Concat(needs, withoutRepeats(item.After))
+		if previous := l.waits[max(i-1, 0)]; previous.needs == len(needs) && slices.Equal(previous.entries, entries) {
+			l.waits[i] = previous // all items of a list often wait for the same
+		} else if len(entries) > 0 {
+			l.waits[i] = &waitsFor{entries, len(needs)}
+		}
 		if err := l.countPrerequisites(i); err != nil {
 			return nil, err
 		}
-		size := proto.Size(item)
-		if l.sizes[i] = int32(size); size > maxItemBytes {
+		if size := proto.Size(item); size > maxItemBytes {
 			return nil, refuseItem(i, boardpb.Code_CODE_TOO_LARGE, "store the data elsewhere and post a reference to it",
 				"%s has %d bytes, and a request holds at most %d", key, size, maxItemBytes)
 		}
+		l.bytes[i], l.assigned[i] = uint32(itemBytes(item)), item.Assignee != ""
 	}
 	return l, l.sort()
 }
@@ -88,27 +108,25 @@ func withoutRepeats(keys []string) []string {
 	})
 }
 
-// prerequisites lists the needs of an item, and then its after entries.
-func (l *backlog) prerequisites(i int) []string {
-	if len(l.after[i]) == 0 {
-		return l.needs[i]
-	}
-	return slices.Concat(l.needs[i], l.after[i])
-}
-
 // countPrerequisites checks an item's needs and after entries against the limits, and counts it as their dependent.
 func (l *backlog) countPrerequisites(i int) error {
-	key, patterns := l.items[i].Key, 0
+	key, patterns := l.keys.Key(i), 0
 	switch {
-	case len(l.needs[i]) > maxItemNeeds:
+	case len(l.needs(i)) > maxItemNeeds:
 		return refuseItem(i, boardpb.Code_CODE_BAD_REQUEST, groupHint, "%s needs more than %d items", key, maxItemNeeds)
-	case len(l.after[i]) > maxItemNeeds:
+	case len(l.after(i)) > maxItemNeeds:
 		return refuseItem(i, boardpb.Code_CODE_BAD_REQUEST, "name them with a pattern", "%s comes after more than %d items", key, maxItemNeeds)
 	}
-	for n, entry := range l.prerequisites(i) {
-		if n >= len(l.needs[i]) && isPattern(entry) {
+	for n, entry := range l.waits[i].entries {
+		if n >= len(l.needs(i)) && isPattern(entry) {
 			patterns++
-		} else if l.dependents[entry]++; l.dependents[entry] > maxItemDependents {
+			continue
+		}
+		needed, isNew := l.needed.Add(entry)
+		if isNew {
+			l.dependents = append(l.dependents, 0)
+		}
+		if l.dependents[needed]++; l.dependents[needed] > maxItemDependents {
 			return refuseItem(i, boardpb.Code_CODE_BAD_REQUEST, groupHint, "more than %d items need %s", maxItemDependents, entry)
 		}
 	}
@@ -118,75 +136,82 @@ func (l *backlog) countPrerequisites(i int) error {
 	return nil
 }
 
-// graph gives the name of each node, and the nodes that must be posted before it. The first nodes are the items.
-// Each after pattern is one more, so that many items behind the same pattern share its edges.
-func (l *backlog) graph() (names []string, before [][]int) {
-	names, before = make([]string, len(l.items)), make([][]int, len(l.items))
-	for i, item := range l.items {
-		names[i] = item.Key
+// postingGraph says what must be posted before what. The first nodes are the items. Each after pattern is
+// one more, so that many items behind the same pattern share its edges.
+type postingGraph struct {
+	*backlog
+	matches  map[string][]int
+	patterns keyset.Set
+}
+
+func (g *postingGraph) name(node int) string {
+	if node < g.keys.Len() {
+		return g.keys.Key(node)
 	}
-	matches, nodeOf := afterMatches(names, l.after), map[string]int{}
-	for i := range l.items {
-		for n, entry := range l.prerequisites(i) {
-			node, listed := l.index[entry]
-			if n >= len(l.needs[i]) && isPattern(entry) {
-				if node, listed = nodeOf[entry]; !listed {
-					node, listed, nodeOf[entry] = len(names), true, len(names)
-					names, before = append(names, entry), append(before, matches[entry])
-				}
-			}
-			if listed {
-				before[i] = append(before[i], node)
-			}
+	return g.patterns.Key(node - g.keys.Len())
+}
+
+// before returns the nodes that must be posted before a node.
+func (g *postingGraph) before(node int) (nodes []int) {
+	if node >= g.keys.Len() {
+		return g.matches[g.name(node)]
+	}
+	for n, entry := range g.waits[node].entries {
+		if n >= len(g.needs(node)) && isPattern(entry) {
+			pattern, _ := g.patterns.Add(entry)
+			nodes = append(nodes, g.keys.Len()+pattern)
+		} else if i, listed := g.keys.Find(entry); listed {
+			nodes = append(nodes, i)
 		}
 	}
-	return names, before
+	return nodes
 }
 
 // sort keeps the list's order, but moves each prerequisite in front of the first item that waits
 // for it. The search has its own stack, because a chain may be as long as the list.
 func (l *backlog) sort() error {
-	names, before := l.graph()
-	entered, placed := make([]bool, len(names)), make([]bool, len(names))
-	l.order = make([]int, 0, len(l.items))
+	g, items := &postingGraph{backlog: l, matches: afterMatches(&l.keys, l.after)}, l.keys.Len()
+	entered, placed := make([]bool, items+len(g.matches)), make([]bool, items+len(g.matches))
+	l.order = make([]int, 0, items)
 	var path []int
-	for root := range l.items {
+	var edges [][]int // that each node of the path has yet to follow
+	enter := func(node int) { entered[node], path, edges = true, append(path, node), append(edges, g.before(node)) }
+	for root := range items {
 		if placed[root] {
 			continue
 		}
-		for path = append(path, root); len(path) > 0; {
-			i := path[len(path)-1]
-			entered[i] = true
-			if len(before[i]) == 0 {
-				if placed[i], path = true, path[:len(path)-1]; i < len(l.items) {
+		for enter(root); len(path) > 0; {
+			top := len(path) - 1
+			if i := path[top]; len(edges[top]) == 0 {
+				if placed[i], path, edges = true, path[:top], edges[:top]; i < items {
 					l.order = append(l.order, i)
 				}
 				continue
 			}
-			first := before[i][0]
-			before[i] = before[i][1:]
+			first := edges[top][0]
+			edges[top] = edges[top][1:]
 			switch {
 			case placed[first]:
 			case entered[first]:
-				return l.refuseCycle(path[slices.Index(path, first):], names)
+				return l.refuseCycle(path[slices.Index(path, first):], g.name)
 			default:
-				path = append(path, first)
+				enter(first)
 			}
 		}
 	}
 	return nil
 }
 
-func (l *backlog) refuseCycle(cycle []int, names []string) error {
+func (l *backlog) refuseCycle(cycle []int, name func(int) string) error {
 	const shown = 10
-	if cycle[0] >= len(l.items) { // the refusal must name an item, and not a pattern
+	if cycle[0] >= l.keys.Len() { // the refusal must name an item, and not a pattern
 		cycle = slices.Concat(cycle[1:], cycle[:1])
 	}
 	var keys []string
 	edges := "needs"
 	for n, i := range cycle {
-		keys = append(keys, names[i])
-		if i >= len(l.items) || !slices.Contains(l.needs[i], names[cycle[(n+1)%len(cycle)]]) {
+		keys = append(keys, name(i))
+		if i >= l.keys.Len() || !slices.Contains(l.needs(i), name(cycle[(n+1)%len(cycle)])) {
 			edges = "needs and after entries"
 		}
 	}
@@ -199,34 +224,44 @@ func (l *backlog) refuseCycle(cycle []int, names []string) error {
 }
 
 // id leaves out priorities and delays, so that a second run with other ones still resumes the first.
-func (l *backlog) id() string {
+func (l *backlog) id() (string, error) {
 	h := sha256.New()
 	var record []byte
 	for _, i := range l.order {
-		item := l.items[i]
+		item, err := l.item(i)
+		if err != nil {
+			return "", err
+		}
 		record = strconv.AppendInt(append(append(record[:0], item.Key...), ' '), int64(len(item.Value)), 10)
 		record = append(append(record, ' '), item.Value...)
 		h.Write(record)
 	}
-	return hex.EncodeToString(h.Sum(nil)[:16])
+	return hex.EncodeToString(h.Sum(nil)[:16]), nil
 }
 
 // batch returns as many items from an offset of the order as one Enqueue takes.
-func (l *backlog) batch(offset int) []*boardpb.Item {
+func (l *backlog) batch(offset int) ([]*boardpb.Item, error) {
 	batch := make([]*boardpb.Item, 0, min(maxEnqueueItems, len(l.order)-offset))
 	needs, size := 0, 0
 	for _, i := range l.order[offset:min(offset+maxEnqueueItems, len(l.order))] {
-		needs, size = needs+len(l.needs[i])+len(l.after[i]), size+int(l.sizes[i])
+		item, err := l.item(i)
+		if err != nil {
+			return nil, err
+		}
+		needs, size = needs+len(l.waits[i].entries), size+proto.Size(item)
 		if len(batch) > 0 && (needs > maxEnqueueNeeds || size > enqueueBytes) {
 			break
 		}
-		item := l.items[i]
-		if dependents := l.dependents[item.Key]; dependents > 0 || len(l.needs[i]) < len(item.Needs) || len(l.after[i]) < len(item.After) {
+		dependents := uint32(0)
+		if needed, is := l.needed.Find(item.Key); is {
+			dependents = l.dependents[needed]
+		}
+		if dependents > 0 || len(l.needs(i)) < len(item.Needs) || len(l.after(i)) < len(item.After) {
 			item = proto.CloneOf(item)
-			item.Needs, item.After = l.needs[i], l.after[i]
+			item.Needs, item.After = l.needs(i), l.after(i)
 			item.ExpectedDependents += dependents
 		}
 		batch = append(batch, item)
 	}
-	return batch
+	return batch, nil
 }

@@ -9,19 +9,21 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/keyset"
 )
 
 func TestABacklogKeepsItsOrderExceptForPrerequisites(t *testing.T) {
-	list, err := newBacklog([]*boardpb.Item{{Key: "a"}, {Key: "b", Needs: []string{"d", "elsewhere", "d"}}, {Key: "c", Needs: []string{"d"}}, {Key: "d"}})
+	items := []*boardpb.Item{{Key: "a"}, {Key: "b", Needs: []string{"d", "elsewhere", "d"}}, {Key: "c", Needs: []string{"d"}}, {Key: "d"}}
+	list, err := backlogOf(items)
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := list.batch(0)
+	batch, _ := list.batch(0)
 	if !slices.Equal(list.order, []int{0, 3, 1, 2}) || batch[1].ExpectedDependents != 2 || len(batch[2].Needs) != 2 {
 		t.Errorf("order %v, batch %v", list.order, batch)
 	}
-	if list.items[3].ExpectedDependents != 0 || len(list.items[1].Needs) != 3 {
-		t.Errorf("the caller's items were changed: %v", list.items)
+	if items[3].ExpectedDependents != 0 || len(items[1].Needs) != 3 {
+		t.Errorf("the caller's items were changed: %v", items)
 	}
 }
 
@@ -33,7 +35,7 @@ func TestALongChainIsOrderedAndImpossibleListsAreRefusedByName(t *testing.T) {
 		chain[i] = &boardpb.Item{Key: keys[i], Needs: []string{fmt.Sprint("k", i+1)}}
 		star[i] = &boardpb.Item{Key: keys[i], Needs: []string{"hub"}}
 	}
-	if list, err := newBacklog(chain); err != nil || len(list.order) != n || !slices.IsSortedFunc(list.order, func(a, b int) int { return b - a }) {
+	if list, err := backlogOf(chain); err != nil || len(list.order) != n || !slices.IsSortedFunc(list.order, func(a, b int) int { return b - a }) {
 		t.Fatalf("the chain was not reversed: %v", err)
 	}
 	chain[n-1].Needs[0] = "k1"
@@ -47,21 +49,21 @@ func TestALongChainIsOrderedAndImpossibleListsAreRefusedByName(t *testing.T) {
 		"no key":                          {nil},
 	} {
 		var refused *ItemError
-		if _, err := newBacklog(items); !errors.As(err, &refused) || !strings.Contains(err.Error(), want) {
+		if _, err := backlogOf(items); !errors.As(err, &refused) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }
 
 func TestABacklogPutsLastStepsBehindWhatTheyWaitFor(t *testing.T) {
-	list, err := newBacklog([]*boardpb.Item{
+	list, err := backlogOf([]*boardpb.Item{
 		{Key: "j/mail", After: []string{"j/report", "j/report"}}, {Key: "j/report", After: []string{"j/p-*", "k/**"}},
 		{Key: "j/p-2"}, {Key: "j/p-sum", After: []string{"j/p-*"}}, {Key: "j/other"}, {Key: "j/p-1"}, {Key: "k/a/b"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := list.batch(0)
+	batch, _ := list.batch(0)
 	if !slices.Equal(list.order, []int{2, 5, 6, 1, 0, 3, 4}) || batch[0].ExpectedDependents != 0 || batch[3].ExpectedDependents != 1 || len(batch[4].After) != 1 {
 		t.Errorf("order %v, batch %v", list.order, batch)
 	}
@@ -79,7 +81,7 @@ func TestLastStepsThatCannotRunAreRefusedByName(t *testing.T) {
 		"a comes after more than 1024 items":  {{Key: "a", After: keys}},
 		"a comes after more than 16 patterns": {{Key: "a", After: patterns[:maxAfterPatterns+1]}},
 	} {
-		if _, err := newBacklog(items); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := backlogOf(items); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
@@ -93,7 +95,7 @@ func TestThousandsOfAfterPatternsAreOrderedQuickly(t *testing.T) {
 		items[i] = &boardpb.Item{Key: fmt.Sprint("j/sum", i), After: []string{fmt.Sprintf("j/*-%d-*", i)}}
 		items[groups+i] = &boardpb.Item{Key: fmt.Sprintf("j/site-%d-page", i)}
 	}
-	list, err := newBacklog(items)
+	list, err := backlogOf(items)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,9 +110,24 @@ func TestTheClientMatchesPatternsAsTheBoardDoes(t *testing.T) {
 	for _, text := range []string{"**", "*", "a/**", "a/*", "*/**", "a/*/c", "a*/b*/**", "a/*b*", "a/b/**"} {
 		pattern, why := state.ParsePattern(text)
 		for _, key := range []string{"a", "b", "a/b", "ab/b", "a/abc", "a/b/c", "ab/bc/d/e", "b/a"} {
-			if got := matchKey(text, key); got != pattern.Match(key) || why != "" {
+			if got := keyset.Match(text, key); got != pattern.Match(key) || why != "" {
 				t.Errorf("%s matches %s: %v %s", text, key, got, why)
 			}
 		}
+	}
+}
+
+func backlogOf(items []*boardpb.Item) (*backlog, error) {
+	return newBacklog(len(items), func(i int) (*boardpb.Item, error) { return items[i], nil })
+}
+
+// A run that an older release began must resume, so the id never changes.
+func TestTheIDOfAListIsTheHashOfItsKeysAndValuesInTheOrderOfPosting(t *testing.T) {
+	list, err := backlogOf([]*boardpb.Item{{Key: "b", Value: []byte("22"), Needs: []string{"a"}}, {Key: "a", Value: []byte("1")}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if id, err := list.id(); err != nil || id != "381943c0e1df9dd69ebaf5e05a9ed0a2" {
+		t.Errorf("got %s, %v", id, err)
 	}
 }

@@ -23,6 +23,9 @@ type PostAllOptions struct {
 	// Check runs after the built-in checks, and its error stops PostAll before the first write. It
 	// gets the items that no interrupted run has sent. Some of them may be on the board.
 	Check func(unsent []*boardpb.Item) error
+	// CheckIndexes is Check with the indexes of those items, which it must not change. With PostFunc, it
+	// avoids having all of them in memory.
+	CheckIndexes func(unsent []int) error
 	// Measured learns how well the list fits, before PostAll refuses one that does not. Its error stops
 	// PostAll too. With WaitForRoom nothing is measured.
 	Measured func(Fit) error
@@ -51,20 +54,37 @@ type Posted struct {
 //
 // The cluster must be at feature level 2, or at level 3 if an item has After or Assignee.
 func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAllOptions) (Posted, error) {
+	return b.PostFunc(ctx, len(items), func(i int) (*boardpb.Item, error) { return items[i], nil }, opts)
+}
+
+// PostFunc is PostAll for a list whose values do not fit in memory. It keeps only the keys and prerequisites, and
+// calls item several times with each index below count. Each call with one index must return an equal item, which
+// later calls leave unchanged. An error from item stops PostFunc.
+func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*boardpb.Item, error), opts PostAllOptions) (Posted, error) {
 	var total Posted
-	list, err := newBacklog(items)
-	if err != nil || len(items) == 0 {
+	if count <= 0 {
+		return total, nil
+	}
+	list, err := newBacklog(count, item)
+	if err != nil {
 		return total, err
 	}
-	id := list.id()
+	id, err := list.id()
+	if err != nil {
+		return total, err
+	}
 	if err := b.checkBacklog(ctx, list, id, opts); err != nil || opts.DryRun {
 		return total, err
 	}
 	err = b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error {
-		for offset := 0; offset < len(items); {
-			op := &boardpb.Enqueue{Items: list.batch(offset), SkipExisting: true}
+		for offset := 0; offset < count; {
+			batch, err := list.batch(offset)
+			if err != nil {
+				return err
+			}
+			op := &boardpb.Enqueue{Items: batch, SkipExisting: true}
 			if !opts.Afresh {
-				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(len(items))}
+				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(count)}
 			}
 			res, sent, err := enqueueWhenRoom(ctx, loop, op, opts.WaitForRoom)
 			if refused, is := errors.AsType[*Error](err); is && refused.Result.FailedOp != nil {
@@ -104,19 +124,18 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 			sent = int(known.GetOffset())
 		}
 	}
-	unsent := make([]*boardpb.Item, 0, max(len(list.order)-sent, 0))
+	unsent := list.order[min(sent, len(list.order)):]
 	found := map[string]bool{}
 	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
-	for _, i := range list.order[min(sent, len(list.order)):] {
-		item := list.items[i]
-		unsent = append(unsent, item)
-		if belowLevel3 && (len(item.After) > 0 || item.Assignee != "") {
+	for _, i := range unsent {
+		key := list.keys.Key(i)
+		if belowLevel3 && (len(list.after(i)) > 0 || list.assigned[i]) {
 			return refuseItem(i, boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes, or post the item without them",
-				"%s has an assignee or after entries, which need feature level 3", item.Key)
+				"%s has an assignee or after entries, which need feature level 3", key)
 		}
-		for n, need := range list.prerequisites(i) {
-			after := n >= len(list.needs[i])
-			if _, listed := list.index[need]; listed || found[need] || after && isPattern(need) {
+		for n, need := range list.waits[i].entries {
+			after := n >= len(list.needs(i))
+			if _, listed := list.keys.Find(need); listed || found[need] || after && isPattern(need) {
 				continue
 			}
 			if found[need], err = b.hasItem(ctx, need); err != nil {
@@ -125,22 +144,31 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 			if found[need] {
 				continue
 			}
-			posted, err := b.hasItem(ctx, item.Key)
+			posted, err := b.hasItem(ctx, key)
 			if err != nil {
 				return &ItemError{Index: i, Err: err}
 			}
 			if !posted {
-				return refuseUnknown(i, item.Key, need, after)
+				return refuseUnknown(i, key, need, after)
 			}
 		}
 	}
 	if opts.Check != nil {
-		err = opts.Check(unsent)
+		items := make([]*boardpb.Item, len(unsent))
+		for n, i := range unsent {
+			if items[n], err = list.item(i); err != nil {
+				return err
+			}
+		}
+		err = opts.Check(items)
+	}
+	if err == nil && opts.CheckIndexes != nil {
+		err = opts.CheckIndexes(unsent)
 	}
 	if err != nil || opts.WaitForRoom > 0 {
 		return err
 	}
-	fit, err := b.measure(ctx, board, unsent)
+	fit, err := b.measure(ctx, board, list, unsent)
 	if err == nil && opts.Measured != nil {
 		err = opts.Measured(fit)
 	}

@@ -60,14 +60,14 @@ func itemBytes(item *boardpb.Item) uint64 {
 }
 
 // measure errs on the side of fitting: the board refuses by itself what this lets through.
-func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, items []*boardpb.Item) (Fit, error) {
-	fit := Fit{Items: len(items), BoardBytes: board.GetHead().GetLiveBytes(),
+func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list *backlog, unsent []int) (Fit, error) {
+	fit := Fit{Items: len(unsent), BoardBytes: board.GetHead().GetLiveBytes(),
 		BoardLimit: cmp.Or(board.GetHead().GetSettings().GetMaxBoardBytes(), boardpb.DefaultBoardBytes)}
 	if room := board.GetRoom(); room != nil {
 		fit.MemoryLeft = room.BudgetBytes
 	}
-	for _, item := range items {
-		fit.Bytes += itemBytes(item)
+	for _, i := range unsent {
+		fit.Bytes += uint64(list.bytes[i])
 	}
 	memory := func() uint64 { return fit.Bytes + uint64(fit.Items)*board.GetRoom().GetItemBytes() }
 	fit.Memory = memory()
@@ -76,9 +76,9 @@ func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, items
 	}
 	// Items that exist need no room, and a full board drops old versions. Only the current versions
 	// are sure to stay, so a refusal must rest on those.
-	byKey := make(map[string]*boardpb.Item, len(items))
-	for _, item := range items {
-		byKey[item.Key] = item
+	counted := make([]bool, len(list.order))
+	for _, i := range unsent {
+		counted[i] = true
 	}
 	stays := uint64(0)
 	for _, c := range board.GetCounts() {
@@ -95,8 +95,8 @@ func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, items
 		}
 		for _, listed := range page.GetItems() {
 			stays += uint64(versionOverhead+len(listed.Key)+len(listed.Author)) + listed.Bytes
-			if item := byKey[listed.Key]; item != nil {
-				fit.Items, fit.Bytes = fit.Items-1, fit.Bytes-itemBytes(item)
+			if i, found := list.keys.Find(listed.Key); found && counted[i] {
+				fit.Items, fit.Bytes = fit.Items-1, fit.Bytes-uint64(list.bytes[i])
 			}
 		}
 		if after = page.GetNext(); after == "" {
