@@ -204,7 +204,8 @@ func CheckName(name string) string {
 	for i := 0; i < len(name); i++ {
 		c := name[i]
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' && c != '-' {
-			return fmt.Sprintf("holds %+q at byte %d; a name is 1 to 48 of a-z 0-9 _ -", rune(c), i)
+			r, _ := utf8.DecodeRuneInString(name[i:])
+			return fmt.Sprintf("holds %+q at byte %d; a name is 1 to 48 of a-z 0-9 _ -", r, i)
 		}
 	}
 	switch name {

@@ -3,10 +3,18 @@
 import base64
 import hashlib
 import io
+import sys
 import tarfile
-import tomllib
 import zipfile
 from pathlib import Path
+
+try:
+    import tomllib
+except ImportError:  # pip runs this file before it looks at requires-python.
+    sys.exit(
+        f"raftboard needs Python 3.11 or later, and this is Python {sys.version.split()[0]}. "
+        "Install it with a newer one, as in: python3.11 -m pip install ..."
+    )
 
 ROOT = Path(__file__).resolve().parent.parent
 SOURCE = ROOT / "src"

@@ -54,6 +54,13 @@ def test_it_installs_without_an_index_and_runs_the_first_example_of_the_manual(s
     assert run(sys.executable, "-S", "-c", code, cwd=tmp_path, PYTHONPATH=str(site), **variables) == output
 
 
+def test_a_python_that_is_too_old_gets_a_sentence_and_no_traceback():
+    build = "import sys; sys.modules['tomllib'] = None; import raftboard_build"
+    ended = subprocess.run([sys.executable, "-c", build], cwd=PROJECT / "backend", capture_output=True, text=True)
+    assert ended.returncode == 1
+    assert ended.stderr.startswith("raftboard needs Python 3.11 or later")
+
+
 @pytest.mark.parametrize("name", ["Board", "Lease", "Lock", "PhaseLock"])
 def test_both_clients_have_the_same_methods(name):
     def public(name):

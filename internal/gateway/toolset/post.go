@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	"raftboard/internal/keyset"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -81,7 +82,24 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 	}
 	delete(assignees, "")
 	out = append(out, a.warnOfAbsentAssignees(ctx, slices.Sorted(maps.Keys(assignees)))...)
+	out = append(out, a.warnOfPauses(ctx, items)...)
 	return ok("%s\nTo wait until they have ended, call bb_claims with wait.", out)
+}
+
+// warnOfPauses keeps a model from waiting for items that cannot start. A failed read costs only the warning.
+func (a *Agent) warnOfPauses(ctx context.Context, items []*boardpb.Item) (out lines) {
+	rules, _, _ := a.board().Rules(ctx, "", client.ReadOptions{})
+	var paused []string
+	for _, row := range rules.GetRules() {
+		pattern := row.GetRule().GetPattern()
+		if row.GetRule().GetPaused() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keyset.Match(pattern, item.Key) }) {
+			paused = append(paused, pattern)
+		}
+	}
+	if len(paused) > 0 {
+		out.add("These queues are paused, so their items do not start until somebody resumes them: %s.", someOf(paused, namedItems, 0))
+	}
+	return out
 }
 
 func (a *Agent) warnOfAbsentAssignees(ctx context.Context, names []string) (out lines) {

@@ -57,3 +57,11 @@ func TestAModelKeepsWaitingForAnOpenPausedOrLimitedQueue(t *testing.T) {
 		bob.call("ok", `is at its running limit`, `bb_claims`)
 	})
 }
+
+func TestAPostNamesThePauseThatHoldsItsItemsBack(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		must(ann.Client.Board("").SetQueue(t.Context(), &boardpb.QueueSet{Pattern: "claims/a*", Paused: new(true)}))
+		ann.call("ok", `posted 1 item\nTo wait`, `bb_post {"items":[{"key":"claims/b","text":"t"}]}`)
+		ann.call("ok", `paused.*: claims/a\*`, `bb_post {"items":[{"key":"claims/c","text":"t"},{"key":"claims/a","text":"t"}]}`)
+	})
+}

@@ -7,9 +7,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 const (
@@ -77,11 +80,35 @@ func (tomlSyntax) parse(text string) (object, error) {
 	err := toml.Unmarshal([]byte(text), &document)
 	if located, ok := errors.AsType[*toml.DecodeError](err); ok {
 		line, column := located.Position()
+		if what := tomlMistake(text, line, column); what != "" {
+			return nil, fmt.Errorf("it is not valid TOML at line %d, column %d, where it has %s", line, column, what)
+		}
 		return nil, fmt.Errorf("it is not valid TOML at line %d, column %d", line, column)
 	} else if err != nil {
 		return nil, errors.New("it is not valid TOML")
 	}
 	return document, nil
+}
+
+// tomlMistake names a common slip at a position. The parser's own message may repeat a secret.
+func tomlMistake(text string, line, column int) string {
+	for range line - 1 {
+		_, text, _ = strings.Cut(text, "\n")
+	}
+	at := min(column-1, len(text))
+	switch c, size := utf8.DecodeRuneInString(text[at:]); {
+	case strings.ContainsRune("‘’“”„", c):
+		return "a typographic quote"
+	case c == utf8.RuneError && size == 1:
+		return "a byte that is not UTF-8"
+	case c == '`':
+		return "a Markdown code fence"
+	case strings.HasPrefix(text[at:], "//"):
+		return "a comment that does not start with #"
+	case strings.Contains(text[max(at-2, 0):at+size], `\`):
+		return "a backslash that is not doubled"
+	}
+	return userfile.Invisible(text[at:])
 }
 
 // edit removes the lines of the fields that change, and writes these fields below the table's header.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/board"
@@ -25,6 +27,8 @@ func Mistake(text string, at int) (what, fix string, line int) {
 	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON
 		what, fix, at = "a Markdown code fence", "keep only the JSON between the fence lines", fence+1
 	case !looksLikeJSON(text) && !starts(`(NaN|Infinity)\s*$`):
+	case Invisible(rest) != "":
+		what, fix = Invisible(rest), "delete it, or type a plain space in its place"
 	case starts("```|~~~"):
 		what, fix = "a Markdown code fence", "remove the fence lines around the JSON"
 	case strings.HasSuffix(before, ",") && starts(`[\]}]`):
@@ -43,13 +47,25 @@ func Mistake(text string, at int) (what, fix string, line int) {
 	return what, fix, lineAt(text, at)
 }
 
+// Invisible names the first character of text if it looks like a plain space or like nothing. Text that was copied
+// from a web page or a chat often has such characters.
+func Invisible(text string) string {
+	switch c, _ := utf8.DecodeRuneInString(text); {
+	case c == '\u00a0', c == '\u202f':
+		return fmt.Sprintf("a no-break space (%U)", c)
+	case c != ' ' && unicode.In(c, unicode.Z, unicode.Cf):
+		return fmt.Sprintf("an invisible character (%U)", c)
+	}
+	return ""
+}
+
 // looksLikeJSON tells a broken object or array, perhaps behind a fence or comments, from prose such as
 // "[draft] notes".
 func looksLikeJSON(text string) bool {
 	if regexp.MustCompile(`^\[[^"\[\]{\n]*\] +\pL`).MatchString(text) {
 		return false
 	}
-	const preamble = "(?:\\s|(?:```|~~~|//|#).*\n|/\\*(?s:.*?)\\*/)*"
+	const preamble = "(?:[\\s\\pZ\\p{Cf}]|(?:```|~~~|//|#).*\n|/\\*(?s:.*?)\\*/)*"
 	return regexp.MustCompile(`^` + preamble + `(?:\{|\[\s*(?:[^\pL\s]|$|NaN|Infinity|None|null|[Tt]rue|[Ff]alse)|` + "```json)").MatchString(text)
 }
 
