@@ -36,13 +36,22 @@ func BenchmarkGrowth(b *testing.B) {
 	b.ReportMetric(float64(large.postKiB)/float64(small.postKiB), "x-post-memory")
 }
 
-func costOfJob(b *testing.B, rows int) (cost jobCost) {
-	s, dir := &scale{b: b}, b.TempDir()
+// BenchmarkPostFrom posts a file of 1 GB to one node, and reports the peak memory of the command.
+func BenchmarkPostFrom(b *testing.B) {
+	s := &scale{b: b}
+	defer func() { s.Close() }()
+	cpu, peakKiB := postRows(s, *growthRows)
+	b.ReportMetric(cpu.Seconds(), "cpu-s")
+	b.ReportMetric(float64(peakKiB>>10), "peak-MiB")
+}
+
+// postRows starts a node, which the caller closes, and posts a file with rows of 1 KB.
+func postRows(s *scale, rows int) (cpu time.Duration, peakKiB int64) {
+	b, dir := s.b, s.b.TempDir()
 	binary, err := os.Executable()
 	s.check(err)
 	s.Cluster, err = localcluster.Start(b.Context(), localcluster.Options{Binary: binary, Dir: dir, Nodes: 1, As: "scale",
 		Flags: []string{"--log-level=warn"}, Say: func(string, string) {}})
-	defer s.Close()
 	s.check(err)
 
 	file, err := os.Create(filepath.Join(dir, "rows.jsonl"))
@@ -57,8 +66,14 @@ func costOfJob(b *testing.B, rows int) (cost jobCost) {
 	if out, err := post.CombinedOutput(); err != nil {
 		b.Fatalf("%v: %s", err, out)
 	}
-	posting := post.ProcessState.UserTime() + post.ProcessState.SystemTime()
-	cost.postKiB = int64(post.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
+	return post.ProcessState.UserTime() + post.ProcessState.SystemTime(), int64(post.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
+}
+
+func costOfJob(b *testing.B, rows int) (cost jobCost) {
+	s := &scale{b: b}
+	defer func() { s.Close() }()
+	posting, postKiB := postRows(s, rows)
+	cost.postKiB = postKiB
 
 	board, before := s.Client.Board("default"), platform.CPUTime()
 	s.check(board.Work(b.Context(), client.WorkOptions{Pattern: "claims/*", Concurrency: 256, UntilEmpty: true},

@@ -1,6 +1,9 @@
 package backlogfile
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // maxColumns is the width of a spreadsheet.
 const maxColumns = 16_384
@@ -17,36 +20,51 @@ const (
 // scanner splits text into records. It replaces encoding/csv, which either rejects a quote inside
 // a cell (5" disk) or, with LazyQuotes, lets an unclosed quote swallow the following rows.
 type scanner struct {
-	text      string // what is left to read
-	line      int    // the line at which text starts
+	window
+	text      string // what is left of the view while a record is read
+	line      int    // the line at which the window starts
 	delimiter byte
 	trim      bool // drop the spaces around cells that are not quoted
 	quoting   Quoting
 
-	// A sheet of a workbook has rows in place of text.
-	isSheet bool
-	rows    [][]string
-	columns int // of its widest row
+	isSheet bool // the text was made from a sheet of a workbook, so each record counts as one line
+	columns int  // of the sheet's widest row
 }
-
-func (s *scanner) more() bool { return s.text != "" || len(s.rows) > 0 }
 
 // skipTo drops the lines above the given one.
 func (s *scanner) skipTo(line int) {
-	for ; s.line < line && s.more(); s.line++ {
+	for s.line < line && s.more() {
 		if s.isSheet {
-			s.rows = s.rows[1:]
+			if _, err := s.next(nil); err != nil {
+				return // the next read meets it again
+			}
+		} else if end := strings.IndexByte(s.view(), '\n'); end >= 0 {
+			s.skip(end + 1)
+			s.line++
+		} else {
+			s.skip(len(s.view()))
 		}
-		_, s.text, _ = strings.Cut(s.text, "\n")
 	}
 }
 
 // next appends the cells of the next record to cells.
 func (s *scanner) next(cells []string) ([]string, error) {
-	if s.isSheet {
-		cells, s.rows, s.line = append(cells, s.rows[0]...), s.rows[1:], s.line+1
-		return cells, nil
+	line, view := s.line, s.view()
+	s.text = view
+	cells, err := s.record(cells)
+	if err != nil {
+		return nil, err
 	}
+	if s.text == "" && !s.seesEnd() {
+		return nil, s.r.rowTooLong(line)
+	}
+	if s.skip(len(view) - len(s.text)); s.isSheet {
+		s.line = line + 1
+	}
+	return cells, nil
+}
+
+func (s *scanner) record(cells []string) ([]string, error) {
 	for len(cells) < maxColumns {
 		cell, err := s.cell()
 		if err != nil {
@@ -77,8 +95,12 @@ func (s *scanner) cell() (string, error) {
 			}
 		}
 		if s.delimiter != '\t' || s.quoting == QuotingStandard { // many programs write TSV without any quoting
+			within := ""
+			if !s.seesEnd() && closingQuote(body) < 0 {
+				within = fmt.Sprintf(" within %d bytes, the most that a row may take", s.r.limits.rowBytes)
+			}
 			return "", errorAt(s.line, `put the whole cell in quotes, and write a quote inside it as ""; if quotes are ordinary text in this file, add --quoting none`,
-				"a cell starts with a quote but does not end with one")
+				"a cell starts with a quote but does not end with one%s", within)
 		}
 	}
 	end := 0

@@ -5,6 +5,12 @@
 // workbook (workbook.go) is read as a table too. Read then gives each row a key from a template
 // (template.go), a priority and an assignee (read.go), and prerequisites (needs.go).
 //
+// The library gives the stored cells of a sheet. A survey of its XML (workbooksurvey.go) finds where they differ from
+// what the author saw (workbooknotes.go), and the merges, links and hidden cells that workbooklayout.go applies.
+//
+// The input is read once, into a spool. The parsers see it through a window (window.go), and the items go to
+// another spool (file.go), so that only the keys take memory.
+//
 // The package does not talk to a board. An error names its line, and every guess that could change
 // the items is reported in File.Notes. Where a wrong guess would lose rows, the file is refused (ambiguous.go).
 package backlogfile

@@ -2,6 +2,8 @@ package backlogfile
 
 import (
 	"encoding/json"
+	"errors"
+	"io"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -30,7 +32,7 @@ func (f Format) Valid() bool {
 var jsonStart = regexp.MustCompile(`^\s*(\{\s*["'}]|\[\s*["{\[]|\[[ \t]*\n)`)
 
 // detectFormat goes by the file's extension, then by its content and the columns that were asked for.
-func (r *reader) detectFormat(text string) (Format, error) {
+func (r *reader) detectFormat(text window) (Format, error) {
 	switch strings.ToLower(filepath.Ext(r.opts.Name)) {
 	case ".csv":
 		return CSV, nil
@@ -39,17 +41,17 @@ func (r *reader) detectFormat(text string) (Format, error) {
 	case ".json", ".jsonl", ".ndjson": // each of these names is used for both forms
 		return JSON, nil
 	}
-	trimmed := strings.TrimSpace(text)
+	trimmed := strings.TrimSpace(text.view())
 	switch {
-	case r.opts.RowsFrom != "", jsonStart.MatchString(text), strings.HasPrefix(trimmed, "[") && json.Valid([]byte(trimmed)):
+	case r.opts.RowsFrom != "", jsonStart.MatchString(text.view()), strings.HasPrefix(trimmed, "[") && startsJSON(trimmed, text.seesEnd()):
 		return JSON, nil
 	case strings.HasPrefix(trimmed, "sep="), r.opts.HeaderLine > 0, r.opts.Delimiter != "", slices.ContainsFunc(r.required(), isNamedColumn):
 		return CSV, nil
-	case isJSONPerLine(trimmed):
+	case trimmed != "" && isJSONPerLine(text):
 		return JSONLines, nil
 	}
 	for _, delimiter := range []byte(delimiters) {
-		if l := r.layoutWith(scanner{text: text, line: 1, delimiter: delimiter, quoting: r.opts.Quoting}); l.matching > 0 && l.matching == l.sampled {
+		if l := r.layoutWith(scanner{window: text, line: 1, delimiter: delimiter, quoting: r.opts.Quoting}); l.matching > 0 && l.matching == l.sampled {
 			return "", errorAt(0, "say which it is with --format csv or --format lines",
 				"the input could be a table with %q between its columns, or plain lines", delimiter)
 		}
@@ -58,11 +60,19 @@ func (r *reader) detectFormat(text string) (Format, error) {
 }
 
 // isJSONPerLine recognises strings or arrays as jq prints them. Bare numbers stay plain lines.
-func isJSONPerLine(text string) bool {
-	for line := range strings.Lines(text) {
+func isJSONPerLine(text window) bool {
+	for line := range text.lines() {
 		if line = strings.TrimSpace(line); line != "" && (line[0] != '"' && line[0] != '[' || !json.Valid([]byte(line))) {
 			return false
 		}
 	}
-	return text != ""
+	return true
+}
+
+// startsJSON tells whether text is one JSON value, or the start of one if more text follows.
+func startsJSON(text string, whole bool) bool {
+	if whole {
+		return json.Valid([]byte(text))
+	}
+	return errors.Is(json.NewDecoder(strings.NewReader(text)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
 }

@@ -9,6 +9,8 @@ const (
 	delimiters = ",;\t|"
 	// sampleRecords is how many records are searched for the header. Options.HeaderLine reaches further.
 	sampleRecords = 100
+	// sampleBytes ends the search earlier if the records are very long.
+	sampleBytes = 16 << 20
 	// maxTitleRecords is how many records may be taken for a title when no column name marks the header.
 	maxTitleRecords = 10
 )
@@ -39,16 +41,17 @@ func (l layout) score() []int {
 }
 
 // findLayout tries each delimiter and keeps the one that explains the start of the text best.
-func (r *reader) findLayout(text string, format Format) layout {
-	s, candidates := scanner{text: text, line: 1, quoting: r.opts.Quoting}, delimiters
+func (r *reader) findLayout(text window, format Format) layout {
+	s, candidates := scanner{window: text, line: 1, quoting: r.opts.Quoting}, delimiters
 	if format == TSV {
 		candidates = "\t"
 		if len(r.required()) > 0 { // the names will show whether the file has tabs at all
 			candidates += delimiters
 		}
 	}
-	if m := sepLine.FindStringSubmatch(text); m != nil {
-		s.text, s.line, candidates = text[len(m[0]):], 2, m[1]
+	if m := sepLine.FindStringSubmatch(s.view()); m != nil {
+		s.skip(len(m[0]))
+		s.line, candidates = 2, m[1]
 	}
 	if r.opts.Delimiter != "" {
 		candidates = r.opts.Delimiter
@@ -100,13 +103,14 @@ func (r *reader) layoutWith(s scanner) layout {
 
 func takeSample(s scanner) ([]record, error) {
 	var sample []record
-	for blank := false; s.more() && len(sample) < sampleRecords; {
-		line := s.line
+	for blank, size := false, int64(0); s.more() && len(sample) < sampleRecords && size < sampleBytes; {
+		line, start := s.line, s.at
 		cells, err := s.next(nil)
 		if err != nil {
 			return sample, err
 		}
 		if width(cells) > 0 {
+			size += s.at - start
 			cells = append(cells, make([]string, max(0, s.columns-len(cells)))...)
 			sample = append(sample, record{line: line, cells: cells, afterBlank: blank, rest: s})
 		}

@@ -1,17 +1,13 @@
 package backlogfile
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 
-	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/board"
 )
 
 const jsonHint = "correct the JSON, or name another format with --format"
@@ -20,22 +16,21 @@ const jsonHint = "correct the JSON, or name another format with --format"
 // tokens is dropped.
 type jsonRows struct {
 	*reader
-	text          string
-	inArray       bool
-	line, counted int    // the line of the offset counted
-	finite        []byte // the document that was checked last
-	nonFinite     tally
+	text      window
+	line      int    // at which the window starts
+	finite    []byte // the document that was checked last
+	nonFinite tally
 }
 
 // readJSON reads the elements of one array, or a sequence of documents.
-func (r *reader) readJSON(text string, format Format) (err error) {
-	j := &jsonRows{reader: r, text: strings.TrimRightFunc(text, unicode.IsSpace), line: 1}
-	start := skipSpace(j.text, 0)
-	if j.inArray = format == JSON && strings.HasPrefix(j.text[start:], "[") && !isValuePerLine(j.text[start:]); j.inArray {
-		err = j.readArray(start)
+func (r *reader) readJSON(text window, format Format) (err error) {
+	text.trimEnd(unicode.IsSpace)
+	j := &jsonRows{reader: r, text: text, line: 1}
+	if j.advance(0); format == JSON && j.startsWith("[") && !isValuePerLine(j.text.view()) {
+		err = j.readArray()
 	} else {
 		r.file.Format = JSONLines
-		err = j.readSequence(start)
+		err = j.readSequence()
 	}
 	if j.nonFinite.rows > 0 {
 		r.noteLoss(`JSON has only finite numbers, so NaN is stored as null and Infinity as "Infinity" (%v)`, j.nonFinite)
@@ -50,66 +45,60 @@ func isValuePerLine(text string) bool {
 	return severalLines && valueEnd(text[:len(first)+1], 0) == len(first)
 }
 
-func (j *jsonRows) readArray(start int) error {
-	at := skipSpace(j.text, start+1)
-	for more := j.text[at:] != "]"; more; {
-		end := valueEnd(j.text, at)
-		if err := j.readDocument(at, end); err != nil {
+func (j *jsonRows) readArray() error {
+	last, err := j.eachPart(func(_ string, lead leadIn) error { return j.readDocument(lead) })
+	if j.advance(0); err == nil && j.text.more() {
+		return j.syntaxError(last)
+	}
+	return err
+}
+
+func (j *jsonRows) readSequence() error {
+	for previous := j.place(); j.text.more(); {
+		start := j.place()
+		if err := j.readDocument(leadIn{place: previous}); err != nil {
 			return err
 		}
-		at = skipSpace(j.text, end)
-		if more = strings.HasPrefix(j.text[at:], ","); more {
-			at = skipSpace(j.text, at+1)
-		} else if j.text[at:] != "]" {
-			return j.syntaxError(0)
+		lastLine := j.line
+		if j.advance(0); j.text.more() && j.line == lastLine && !j.startsWith("{") {
+			return errorAt(j.line, jsonHint, "the line is not one JSON value")
 		}
+		previous = start
 	}
 	return nil
 }
 
-func (j *jsonRows) readSequence(start int) error {
-	for at, end := start, 0; at < len(j.text); at = skipSpace(j.text, end) {
-		previous := end
-		end = valueEnd(j.text, at)
-		if previous > 0 && j.text[at] != '{' && !strings.Contains(j.text[previous:at], "\n") {
-			return errorAt(j.lineOf(at), jsonHint, "the line is not one JSON value")
-		}
-		if err := j.readDocument(at, end); err != nil {
-			return err
-		}
+// readDocument checks the next document, and adds it or the rows in it.
+func (j *jsonRows) readDocument(lead leadIn) error {
+	if j.opts.RowsFrom == "" {
+		return j.readRow(lead)
 	}
-	return nil
+	if _, fits := j.peekValue(); !fits {
+		return j.readRowsOfLarge(lead)
+	}
+	line := j.line
+	document, _, err := j.takeValue(lead)
+	if err != nil {
+		return err
+	}
+	return j.readRowsOf(line, part{text: document})
 }
 
-// lineOf takes offsets in ascending order.
-func (j *jsonRows) lineOf(offset int) int {
-	j.line, j.counted = j.line+strings.Count(j.text[j.counted:offset], "\n"), offset
-	return j.line
-}
-
-// readDocument checks a document, and adds it or the rows in it.
-func (j *jsonRows) readDocument(start, end int) error {
-	line, document := j.lineOf(start), j.text[start:end]
-	var replaced bool
-	j.finite, replaced = appendFinite(j.finite[:0], document)
-	if _, at, why := board.CheckJSON(j.finite); why != "" {
-		if !json.Valid(j.finite) {
-			return j.syntaxError(start)
-		}
-		return errorAt(line+bytes.Count(j.finite[:at], []byte("\n")), jsonHint, "a board cannot store this JSON: %s", why)
-	}
-	if j.opts.RowsFrom != "" {
-		return j.readRowsOf(part{document, start})
+func (j *jsonRows) readRow(lead leadIn) error {
+	line := j.line
+	document, replaced, err := j.takeValue(lead)
+	if err != nil {
+		return err
 	}
 	if replaced {
 		j.nonFinite.add(line)
 		document = string(j.finite)
 	}
 	advice := ""
-	if len(j.file.Items) == 0 && end == len(j.text) {
+	if j.rowNumber == 0 && !j.text.more() {
 		advice = arrayAdvice(part{text: document})
 	}
-	err := j.addJSON(line, document)
+	err = j.addJSON(line, document)
 	if fault, is := errors.AsType[*Error](err); is && advice != "" {
 		fault.Hint = advice + "; if the whole file is one row, " + fault.Hint
 	} else if advice != "" {
@@ -119,17 +108,19 @@ func (j *jsonRows) readDocument(start, end int) error {
 }
 
 // readRowsOf adds the elements of the array that Options.RowsFrom names.
-func (j *jsonRows) readRowsOf(document part) error {
+func (j *jsonRows) readRowsOf(line int, document part) error {
 	array, found := document.find(j.opts.RowsFrom)
 	if !found || array.text[0] != '[' {
 		hint := arrayAdvice(document)
 		if hint == "" {
 			hint = "leave out --rows-from"
 		}
-		return errorAt(j.line, hint, "the JSON has no array %q", j.opts.RowsFrom)
+		return errorAt(line, hint, "the JSON has no array %q", j.opts.RowsFrom)
 	}
+	counted := 0
 	for _, element := range array.parts() {
-		line, row := j.lineOf(element.offset), element.text
+		line, counted = line+strings.Count(document.text[counted:element.offset], "\n"), element.offset
+		row := element.text
 		var replaced bool
 		if j.finite, replaced = appendFinite(j.finite[:0], row); replaced {
 			j.nonFinite.add(line)
@@ -140,6 +131,38 @@ func (j *jsonRows) readRowsOf(document part) error {
 		}
 	}
 	return nil
+}
+
+// readRowsOfLarge is readRowsOf for a document that is larger than the window. It takes a pass for each step of the path.
+func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
+	if !j.startsWith("{") && !j.startsWith("[") {
+		return j.syntaxError(lead)
+	}
+	start, end := j.place(), place{}
+	var fields []string
+	array, found := findPath(start, j.opts.RowsFrom, func(of place) (names []string, values []place) {
+		if j.moveTo(of); err != nil || !j.startsWith("{") && !j.startsWith("[") {
+			return nil, nil
+		}
+		_, err = j.eachPart(func(name string, lead leadIn) error {
+			names, values = append(names, name), append(values, j.place())
+			return j.skipValue(lead, 0)
+		})
+		if of == start {
+			end, fields = j.place(), names
+		}
+		return names, values
+	})
+	if err != nil {
+		return err
+	}
+	if j.moveTo(array); !found || !j.startsWith("[") {
+		return errorAt(start.line, "give --rows-from the path of the array; the outermost fields are "+quote(strings.Join(fields, ", ")),
+			"the JSON has no array %q", j.opts.RowsFrom)
+	}
+	_, err = j.eachPart(func(_ string, lead leadIn) error { return j.readRow(lead) })
+	j.moveTo(end)
+	return err
 }
 
 // arrayAdvice says how to post the longest array inside an object. It is empty if there is none.
@@ -171,33 +194,9 @@ func longestArray(object part, depth int) (path string, length int) {
 	return path, length
 }
 
-// syntaxError explains why the document at start is not JSON. In a sequence it names the line
-// where the row starts, because a missing brace is only noticed in the next row.
-func (j *jsonRows) syntaxError(start int) error {
-	if j.inArray {
-		start = 0
-	}
-	finite, _ := appendFinite([]byte(j.text[:start]), j.text[start:])
-	text := string(finite)
-	err := json.Unmarshal(finite[start:], new(json.RawMessage))
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		at := start + max(int(syntax.Offset)-1, 0)
-		if j.inArray {
-			start = at
-		}
-		if strings.HasPrefix(syntax.Error(), "unexpected end") {
-			return errorAt(lineAt(text, start), damagedHint, "the text is not valid JSON: it ends inside a value, so the file may be cut off")
-		}
-		if what, fix, line := userfile.Mistake(text, at); what != "" && (j.inArray || line == lineAt(text, start)) {
-			return errorAt(line, fix, "the text is not valid JSON: it has %s", what)
-		}
-	}
-	return errorAt(lineAt(text, start), jsonHint, "the text is not valid JSON: %v", err)
-}
-
 // addJSON adds a row that is valid JSON.
 func (r *reader) addJSON(line int, text string) error {
-	if len(r.columns) == 0 {
+	if len(r.columns) == 0 || r.onlyCounts {
 		return r.add(line, compact(text), nil)
 	}
 	names, values := fieldsOf(part{text: text}, r.columns)

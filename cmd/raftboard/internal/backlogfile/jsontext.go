@@ -137,21 +137,26 @@ func (p part) parts() iter.Seq2[string, part] {
 // find follows a path such as meta.id or tags.0. The names match as those of columns do, and may
 // contain dots themselves.
 func (p part) find(path string) (part, bool) {
-	var names []string
-	var values []part
-	for name, value := range p.parts() {
-		names, values = append(names, name), append(values, value)
-	}
+	return findPath(p, path, func(of part) (names []string, values []part) {
+		for name, value := range of.parts() {
+			names, values = append(names, name), append(values, value)
+		}
+		return names, values
+	})
+}
+
+func findPath[T any](root T, path string, partsOf func(T) ([]string, []T)) (none T, _ bool) {
+	names, values := partsOf(root)
 	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
 		switch found := findColumn(names, path[:end]); {
 		case len(found) != 1:
 		case end == len(path):
 			return values[found[0]], true
 		default:
-			if inner, ok := values[found[0]].find(path[end+1:]); ok {
+			if inner, ok := findPath(values[found[0]], path[end+1:], partsOf); ok {
 				return inner, true
 			}
 		}
 	}
-	return part{}, false
+	return none, false
 }

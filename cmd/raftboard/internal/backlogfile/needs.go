@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
@@ -78,37 +79,36 @@ func (r *reader) resolveNeeds() error {
 	if r.looseLinks.rows > 0 {
 		r.noteLoss("links of the types related, discovered-from and parent-child block nothing, so they are not needs (%v)", r.looseLinks)
 	}
-	for i, item := range r.file.Items {
-		var err error
+	return r.rewrite(func(line int, item *boardpb.Item) (err error) {
 		for j, id := range item.Needs {
-			if item.Needs[j], err = r.resolveID(r.file.Lines[i], "needs", id); err != nil {
+			if item.Needs[j], err = r.resolveID(line, "needs", id); err != nil {
 				return err
 			}
 		}
 		for j, id := range item.After {
 			if strings.Contains(id, "*") {
-				item.After[j], err = r.resolvePattern(r.file.Lines[i], id)
+				item.After[j], err = r.resolvePattern(line, id)
 			} else {
-				item.After[j], err = r.resolveID(r.file.Lines[i], "comes after", id)
+				item.After[j], err = r.resolveID(line, "comes after", id)
 			}
 			if err != nil {
 				return err
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // resolveID returns the key that an id stands for. The verb says in an error how the row depends on it.
 func (r *reader) resolveID(line int, verb, id string) (string, error) {
 	const hint = `list ids of rows or whole keys; the ids are the key's only column, or else the column "id"`
 	key := id
-	switch rows := r.rowsByID[id]; {
-	case len(rows) > 1:
+	switch n, known := r.ids.Find(id); {
+	case known && r.secondRowOfID[n] > 0:
 		return "", errorAt(line, "list the whole key instead", "the row %s %s, which is the id of both line %d and line %d",
-			verb, quote(id), r.file.Lines[rows[0]], r.file.Lines[rows[1]])
-	case len(rows) == 1:
-		key = r.file.Items[rows[0]].Key
+			verb, quote(id), r.file.lines[r.rowOfID[n]], r.file.lines[r.secondRowOfID[n]])
+	case known:
+		key = r.keys.Key(int(r.rowOfID[n]))
 	case strings.Contains(id, "/"):
 	case r.file.KeyOfID != nil:
 		key = r.file.KeyOfID(id)

@@ -28,8 +28,8 @@ func summary(f *File, err error) string {
 		return err.Error()
 	}
 	var parts []string
-	for i, item := range f.Items {
-		parts = append(parts, fmt.Sprintf("%d %s", f.Lines[i], item.Value))
+	for i, item := range itemsOf(f) {
+		parts = append(parts, fmt.Sprintf("%d %s", f.Line(i), item.Value))
 	}
 	return strings.Join(append(parts, f.Notes...), " | ")
 }
@@ -43,6 +43,12 @@ func TestAGzipFileIsReadByItsInnerNameAndRefusedWhereverItIsCutOff(t *testing.T)
 	for n := range len(packed) {
 		if got := summary(Read(strings.NewReader(packed[:n]), opts)); got != "the gzip file is cut off" {
 			t.Errorf("%d bytes: %s", n, got)
+		}
+	}
+	for tail, want := range map[string]string{"\x00": `2 {"id":"a"}`, strings.Repeat("\x00", 10240): `2 {"id":"a"}`, "\r\n": `2 {"id":"a"}`,
+		"\x00\x00" + gzipped(t, "b\n"): `2 {"id":"a"} | 3 {"id":"b"}`, "\x00b\n": "the gzip file is damaged: other data follows its compressed part"} {
+		if got := summary(Read(strings.NewReader(packed+tail), opts)); got != want {
+			t.Errorf("followed by %.9q: %s", tail, got)
 		}
 	}
 	flipped := []byte(packed)
@@ -94,29 +100,35 @@ const headerX = `<row><c t="s"><v>0</v></c></row>`
 func TestCellsOfAWorkbookKeepTheirDigitsAndDatesAreISO(t *testing.T) {
 	const rounded = " | a spreadsheet keeps 15 digits"
 	for cell, want := range map[string]string{
-		`<c><v>7</v></c>`:                           `"7"}`,
-		`<c><v>1.1000000000000001</v></c>`:          `"1.1"}`,
-		`<c><v>1E-7</v></c>`:                        `"0.0000001"}`,
-		`<c><v>123456789012345</v></c>`:             `"123456789012345"}`,
-		`<c><v>12345678901234567891</v></c>`:        `"12345678901234567891"}` + rounded,
-		`<c><v>1.2345678901234599E+19</v></c>`:      `"12345678901234600000"}` + rounded,
-		`<c s="4"><v>1234.567</v></c>`:              `"1234.567"}`,
-		`<c s="3"><v>7</v></c>`:                     `"00007"}`,
-		`<c s="3"><v>7.5</v></c>`:                   `"7.5"}`,
-		`<c s="1" t="s"><v>1</v></c>`:               `"1.10"}`,
-		`<c s="3" t="s"><v>1</v></c>`:               `"1.10"}`,
-		`<c t="b"><v>1</v></c>`:                     `"TRUE"}`,
-		`<c t="e"><v>#N/A</v></c>`:                  `"#N/A"}`,
-		`<c><f>1+1</f><v>2</v></c>`:                 `"2"}`,
-		`<c s="1"><v>45323</v></c>`:                 `"2024-02-01"}`,
-		`<c s="1"><v>45323.5</v></c>`:               `"2024-02-01 12:00:00"}`,
-		`<c s="1"><v>1</v></c>`:                     `"1900-01-01"}`,
-		`<c s="2"><v>45323</v></c>`:                 `"2024-02-01 00:00:00"}`,
-		`<c s="2"><v>45323.354166666664</v></c>`:    `"2024-02-01 08:30:00"}`,
-		`<c s="5"><v>0</v></c>`:                     `"00:00:00"}`,
-		`<c s="6"><v>1.5</v></c>`:                   `"36:00:00"}`,
-		`<c s="1" t="d"><v>2024-02-01</v></c>`:      `"2024-02-01"}`,
-		`<c><v>1</v></c><c r="B2"><f>1</f><v/></c>`: `"1"} | the workbook has formulas without a stored result`,
+		`<c t="str"><f>A1</f><v>a_x000D_</v></c>`:      `"a_x000D_"} | characters that are stored as codes`,
+		`<c><f>TODAY()</f><v>2</v></c>`:                `"2"} | formulas that use the time`,
+		`<c><f>HYPERLINK(B1,2)</f><v>2</v></c>`:        `"2"} | a HYPERLINK formula`,
+		`<c><f>HYPERLINK("#A1",2)</f><v>2</v></c>`:     `"2"} | hyperlinks give only their text`,
+		`<c><v>0.30000000000000004</v></c>`:            `"0.30000000000000004"} | cells are posted as stored`,
+		`<c r="A2"><v>1</v></c><c r="A2"><v>2</v></c>`: `"1","column_2":"2"} | cells are stored out of order`,
+		`<c><v>7</v></c>`:                              `"7"}`,
+		`<c><v>1.1000000000000001</v></c>`:             `"1.1"}`,
+		`<c><v>1E-7</v></c>`:                           `"0.0000001"}`,
+		`<c><v>123456789012345</v></c>`:                `"123456789012345"}`,
+		`<c><v>12345678901234567891</v></c>`:           `"12345678901234567891"}` + rounded,
+		`<c><v>1.2345678901234599E+19</v></c>`:         `"12345678901234600000"}` + rounded,
+		`<c s="4"><v>1234.567</v></c>`:                 `"1234.567"} | cells are posted as stored`,
+		`<c s="3"><v>7</v></c>`:                        `"00007"}`,
+		`<c s="3"><v>7.5</v></c>`:                      `"7.5"} | cells are posted as stored`,
+		`<c s="1" t="s"><v>1</v></c>`:                  `"1.10"}`,
+		`<c s="3" t="s"><v>1</v></c>`:                  `"1.10"}`,
+		`<c t="b"><v>1</v></c>`:                        `"TRUE"}`,
+		`<c t="e"><v>#N/A</v></c>`:                     `"#N/A"} | errors such as`,
+		`<c><f>1+1</f><v>2</v></c>`:                    `"2"}`,
+		`<c s="1"><v>45323</v></c>`:                    `"2024-02-01"}`,
+		`<c s="1"><v>45323.5</v></c>`:                  `"2024-02-01 12:00:00"} | dates and times are posted in full`,
+		`<c s="1"><v>1</v></c>`:                        `"1900-01-01"}`,
+		`<c s="2"><v>45323</v></c>`:                    `"2024-02-01 00:00:00"}`,
+		`<c s="2"><v>45323.354166666664</v></c>`:       `"2024-02-01 08:30:00"}`,
+		`<c s="5"><v>0</v></c>`:                        `"00:00:00"}`,
+		`<c s="6"><v>1.5</v></c>`:                      `"36:00:00"}`,
+		`<c s="1" t="d"><v>2024-02-01</v></c>`:         `"2024-02-01"}`,
+		`<c><v>1</v></c><c r="B2"><f>1</f><v/></c>`:    `"1"} | the workbook has formulas without a stored result`,
 	} {
 		got := summary(Read(strings.NewReader(workbook(t, "", headerX+"<row>"+cell+"</row>")), Options{Key: template(t, "c/{x:hash}")}))
 		if !strings.HasPrefix(got, `2 {"x":`+want) || strings.Contains(got, "|") != strings.Contains(want, "|") {
@@ -136,8 +148,10 @@ func TestAWorkbookGivesTheRowsOfOneSheetOrNamesTheCause(t *testing.T) {
 		{text: whole, opts: Options{Sheet: "S3"}, want: `there is no sheet "S3"; the sheets are "S1"`},
 		{text: workbook(t, "", `<row r="1"><c><v>2024</v></c></row><row r="3"><c t="s"><v>0</v></c><c><v>9</v></c></row>`+
 			`<row r="4"><c><v>1</v></c></row><row r="7" hidden="1"><c><v>2</v></c><c r="C7"><v>3</v></c></row>`),
-			want: `4 {"x":"1","9":""} | 7 {"x":"2","9":"","column_3":"3"} | rows that are hidden or filtered out become items too (1, the first in line 7) | line 3 is the header`},
+			want: `4 {"x":"1","9":""} | 7 {"x":"2","9":"","column_3":"3"} | line 3 is the header`},
 		{text: workbook(t, "", one+"<row><c></row>"+one), want: "the workbook is cut off or damaged"},
+		{text: workbook(t, `/><calcPr fullCalcOnLoad="1"`, headerX+`<row><c><f>B2*2</f><v>0</v></c></row>`), want: `2 {"x":"0"} | the workbook has not been recalculated`},
+		{text: workbook(t, "", headerX+`<row><c t="s"><v>3</v></c></row>`), want: "the workbook is cut off or damaged: a cell in row 2 refers to a text"},
 		{text: whole[:len(whole)-30], want: "the workbook is cut off or damaged"},
 		{opts: Options{Name: "a.xlsx"}, want: "the workbook is cut off or damaged"},
 	} {
@@ -150,7 +164,7 @@ func TestAWorkbookGivesTheRowsOfOneSheetOrNamesTheCause(t *testing.T) {
 
 func TestAPackedFileThatExpandsWithoutEndIsRefused(t *testing.T) {
 	const tooMuch = "the input unpacks to more than 500 times its size"
-	lim := limits{fileBytes: 8 << 20, itemBytes: 8 << 20, anyExpansionBytes: 1 << 20, rows: 1000}
+	lim := limits{fileBytes: 8 << 20, itemBytes: 8 << 20, anyExpansionBytes: 1 << 20, rows: 1000, rowBytes: 8 << 20, memoryBytes: 8 << 20}
 	for name, c := range map[string]struct{ text, want string }{
 		"small gzip":   {gzipped(t, strings.Repeat("\n", 1<<20)), ""},
 		"gzip":         {gzipped(t, strings.Repeat("\n", 1<<20+1)), tooMuch},

@@ -2,14 +2,17 @@ package backlogfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
-	"math"
-	"strconv"
+	"slices"
 	"strings"
 
+	"raftboard/cmd/raftboard/internal/spool"
+	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/keyset"
 )
 
 // Options say how to read a file. Only Key is required.
@@ -23,49 +26,62 @@ type Options struct {
 	Sheet        string  // of a workbook; "" takes the only one with data
 	RowsFrom     string  // the path of the array inside a JSON object that holds the rows
 	Key          Template
-	PriorityFrom string // a column
-	NeedsFrom    string // a column
-	AfterFrom    string // a column
-	AssigneeFrom string // a column
+	PriorityFrom string      // a column
+	NeedsFrom    string      // a column
+	AfterFrom    string      // a column
+	AssigneeFrom string      // a column
+	DoneIf       []Condition // a row that meets one of them becomes no item
+
+	FillMerged bool // every cell of a workbook's merged range gets the range's value
+	Links      bool // a cell's hyperlink becomes one more field
+	SkipHidden bool // hidden rows and columns are left out
+
+	NoDisk func(cause error) // if set, it learns that a large input stays in memory
 }
 
-// File holds one item for each row, in the file's order.
-type File struct {
-	Format Format
-	Items  []*boardpb.Item
-	Lines  []int    // the line in which each item's row starts
-	Notes  []string // guesses that the user should see
-	Losses []string // the notes that tell of data which was changed or left out
-	// KeyOfID makes the key of an item that is not in the file. It is nil if an id is not enough for that.
-	KeyOfID func(id string) string
-}
-
-// limits bound the memory that a file can take. The items have a limit of their own, because
+// limits bound the disk space and memory that a file can take. The items have a limit of their own, because
 // every value repeats the column names.
 type limits struct {
 	fileBytes, itemBytes int64
 	anyExpansionBytes    int64 // up to this size, a packed file may exceed maxExpansion
 	rows                 int
+	rowBytes             int // of one row in the file; far more than an item holds, because JSON may be indented
+	memoryBytes          int // that a spool or a part of a workbook may take before it moves to disk
 }
 
 // Read turns the whole input into items with valid, distinct keys. A fault in the input is an *Error.
 func Read(in io.Reader, opts Options) (*File, error) {
-	return read(in, opts, limits{fileBytes: 2 << 30, itemBytes: 4 << 30, anyExpansionBytes: 256 << 20, rows: 5_000_000})
+	return read(in, opts, usualLimits())
+}
+
+func usualLimits() limits {
+	return limits{fileBytes: 2 << 30, itemBytes: 4 << 30, anyExpansionBytes: 256 << 20, rows: 5_000_000, rowBytes: 16 << 20, memoryBytes: 16 << 20}
 }
 
 type reader struct {
 	opts   Options
 	limits limits
 	file   File
+	sheet  *sheetLayout // nil unless the file is a workbook
+
+	onlyCounts bool // it makes no items
+
+	spools  []*spool.Spool
+	diskErr error // from reading one of them
+	record  []byte
 
 	names                                []string  // the columns of the current row
 	columns                              []*column // all of the following that are not nil
 	keyColumns                           []*column // one for each placeholder; nil for a built-in
 	priority, needs, after, assignee, id *column
+	doneIf                               []*doneTest
 
 	itemBytes                          int64
-	rowByKey                           map[string]int
-	rowsByID                           map[string][]int
+	rowNumber                          int        // what {@row} stood for in the last row
+	keys                               keyset.Set // numbered like the rows
+	ids                                keyset.Set
+	rowOfID                            []uint32    // by the number of the id
+	secondRowOfID                      map[int]int // likewise, if several rows have the id
 	equalRows, looseLinks, foldedNames tally
 }
 
@@ -75,36 +91,47 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	if err == nil {
 		err = r.readRows(raw)
 	}
-	if err == nil && len(r.file.Items) > 0 {
+	if r.closeSpools(); r.diskErr != nil {
+		err = diskError(r.diskErr)
+	}
+	if err == nil && r.keys.Len() > 0 {
 		err = r.checkColumns(0)
 	}
 	if err == nil && r.id != nil {
 		err = r.resolveNeeds()
 	}
 	if err != nil {
+		if fault, is := errors.AsType[*Error](err); is && r.sheet != nil {
+			fault.Notes = r.file.Losses
+		}
+		r.file.Close()
 		return nil, err
 	}
+	r.noteUnmatchedConditions()
 	if r.equalRows.rows > 0 {
 		r.noteLoss("rows that equal an earlier one get its key, so they are posted once (%v); {@row} in --key keeps them apart", r.equalRows)
 	}
 	if r.foldedNames.rows > 0 {
 		r.note("names have neither capitals nor a leading @, so a cell such as @Ann assigns its row to ann (%v)", r.foldedNames)
 	}
-	file := r.file // a copy, so that the reader's maps can be freed
+	file := r.file // a copy, so that the reader's keys can be freed
 	return &file, nil
 }
 
 // readRows chooses the format, and reads the rows in it.
-func (r *reader) readRows(raw string) error {
+func (r *reader) readRows(text window) (err error) {
 	r.file.Format = r.opts.Format
-	if strings.HasPrefix(raw, zipMagic) || raw == "" && strings.HasSuffix(r.opts.Name, ".xlsx") {
+	var found survey
+	if strings.HasPrefix(text.view(), zipMagic) || !text.more() && strings.HasSuffix(r.opts.Name, ".xlsx") {
 		r.file.Format = XLSX
-	} else if err := refuseBinary(raw); err != nil {
-		return err
+	} else {
+		found = surveyOf(text)
+		if err := refuseBinary(text.view(), found); err != nil {
+			return err
+		}
 	}
-	text, err := raw, error(nil)
 	if r.file.Format != XLSX {
-		if text, err = r.decode(raw); err != nil {
+		if text, err = r.decode(text, found); err != nil {
 			return err
 		}
 		text = withoutCodeFence(text)
@@ -117,9 +144,21 @@ func (r *reader) readRows(raw string) error {
 	if err := r.checkOptions(); err != nil {
 		return err
 	}
+	// Counting is several times faster than making items. Under a key with a hash, only the keys show which rows count.
+	if found.lineFeeds+found.loneReturns >= r.limits.rows && r.file.Format != XLSX && !r.opts.Key.hashes() {
+		counter := newReader(r.opts, r.limits)
+		counter.file.Format, counter.onlyCounts = r.file.Format, true
+		if err := counter.parse(text); counter.rowNumber > r.limits.rows {
+			return err
+		}
+	}
+	return r.parse(text)
+}
+
+func (r *reader) parse(text window) error {
 	switch r.file.Format {
 	case XLSX:
-		return r.readWorkbook(raw)
+		return r.readWorkbook(text.source)
 	case CSV, TSV:
 		return r.readTable(r.findLayout(text, r.file.Format))
 	case JSON, JSONLines:
@@ -136,6 +175,12 @@ func (r *reader) checkOptions() error {
 	switch isTable := format == CSV || format == TSV; {
 	case r.opts.Sheet != "" && format != XLSX:
 		flag = "--sheet"
+	case r.opts.FillMerged && format != XLSX:
+		flag = "--fill-merged"
+	case r.opts.Links && format != XLSX:
+		flag = "--links"
+	case r.opts.SkipHidden && format != XLSX:
+		flag = "--skip-hidden"
 	case r.opts.RowsFrom != "" && format != JSON && format != JSONLines:
 		flag = "--rows-from"
 	case r.opts.Delimiter != "" && !isTable:
@@ -149,7 +194,8 @@ func (r *reader) checkOptions() error {
 }
 
 func newReader(opts Options, lim limits) *reader {
-	r := &reader{opts: opts, limits: lim, rowByKey: map[string]int{}, rowsByID: map[string][]int{}}
+	r := &reader{opts: opts, limits: lim, secondRowOfID: map[int]int{}}
+	r.file.records, r.file.ends = r.newSpool(), []int64{0}
 	r.keyColumns = make([]*column, len(opts.Key.placeholders))
 	for i, p := range opts.Key.placeholders {
 		if p.isColumn() {
@@ -172,6 +218,9 @@ func newReader(opts Options, lim limits) *reader {
 	}
 	r.needs, r.after = useIfNamed(opts.NeedsFrom), useIfNamed(opts.AfterFrom)
 	r.priority, r.assignee = useIfNamed(opts.PriorityFrom), useIfNamed(opts.AssigneeFrom)
+	for _, c := range opts.DoneIf {
+		r.doneIf = append(r.doneIf, &doneTest{cell: r.use(c.column), values: c.values})
+	}
 	return r
 }
 
@@ -187,22 +236,54 @@ func (r *reader) noteLoss(format string, args ...any) {
 
 // add makes the item of a row. The cells are in the order of the names that locate got last.
 func (r *reader) add(line int, value []byte, cells []string) error {
-	if len(r.file.Items) == r.limits.rows {
+	if r.onlyCounts {
+		if r.rowNumber++; r.rowNumber <= r.limits.rows {
+			return nil
+		}
+	}
+	if r.onlyCounts || r.keys.Len() == r.limits.rows {
 		return errorAt(line, splitHint, "the input has more than %d rows", r.limits.rows)
 	}
 	key, err := r.keyOf(line, value, cells)
 	if err != nil {
 		return err
 	}
-	if first, taken := r.rowByKey[key]; taken {
-		if r.opts.Key.hashes() && bytes.Equal(value, r.file.Items[first].Value) {
+	row, isNew := r.keys.Add(key)
+	if !isNew {
+		first, err := r.file.row(row)
+		if err != nil {
+			return err
+		}
+		if r.opts.Key.hashes() && bytes.Equal(value, first.Value) {
 			r.equalRows.add(line)
 			return nil
 		}
-		return errorAt(line, "remove one of the rows, or add {@row} to --key", "the key %s is also the key of line %d", key, r.file.Lines[first])
+		return errorAt(line, "remove one of the rows, or add {@row} to --key", "the key %s is also the key of line %d", key, r.file.lines[row])
 	}
-	r.rowByKey[key] = len(r.file.Items)
 	item := &boardpb.Item{Key: key, Value: value}
+	if r.isDone(cells) {
+		r.file.Done.Add(key)
+	} else if err := r.readSteering(line, item, cells); err != nil {
+		return err
+	} else {
+		r.file.rows = append(r.file.rows, uint32(row))
+	}
+	if r.itemBytes += int64(len(value) + len(item.Assignee) + len(key)*(1+len(item.Needs)+len(item.After))); r.itemBytes > r.limits.itemBytes {
+		return errorAt(line, splitHint, "the items take more than %d bytes", r.limits.itemBytes)
+	}
+	if id := r.id.in(cells); id != "" {
+		if n, isNew := r.ids.Add(id); isNew {
+			r.rowOfID = append(r.rowOfID, uint32(row))
+		} else if r.secondRowOfID[n] == 0 {
+			r.secondRowOfID[n] = row
+		}
+	}
+	r.rowNumber, r.file.lines = r.rowNumber+1, append(r.file.lines, uint32(line))
+	return r.store(item)
+}
+
+// readSteering reads the cells that say when an item can be claimed, and by whom.
+func (r *reader) readSteering(line int, item *boardpb.Item, cells []string) (err error) {
 	if item.Needs, err = r.splitNeeds(line, r.needs.in(cells)); err != nil {
 		return err
 	}
@@ -212,22 +293,14 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if item.Assignee, err = r.readAssignee(line, r.assignee.in(cells)); err != nil {
 		return err
 	}
-	if r.itemBytes += int64(len(value) + len(item.Assignee) + len(key)*(1+len(item.Needs)+len(item.After))); r.itemBytes > r.limits.itemBytes {
-		return errorAt(line, splitHint, "the items take more than %d bytes", r.limits.itemBytes)
-	}
-	if cell := r.priority.in(cells); cell != "" && !strings.EqualFold(cell, "NaN") { // an empty cell of a data frame
-		// Data frames and spreadsheets write 3 as 3.0 or 3,0, and issue trackers as P3.
-		n, err := strconv.ParseFloat(strings.Replace(strings.TrimPrefix(strings.ToLower(cell), "p"), ",", ".", 1), 64)
-		if err != nil || n < 0 || n > 9 || n != math.Trunc(n) {
-			return errorAt(line, "0 is claimed first; an empty cell takes --priority, or 5",
-				"the priority %s is not a whole number from 0 to 9, or P0 to P9", quote(cell))
+	// Data frames and issue trackers have words for an empty cell.
+	if cell := r.priority.in(cells); !slices.Contains([]string{"", "nan", "none", "no priority"}, strings.ToLower(cell)) {
+		priority, ok := userfile.Priority(cell)
+		if !ok {
+			return errorAt(line, "0 is claimed first; an empty cell takes --priority, or 5", "the priority %s is not %s", quote(cell), userfile.PriorityForms)
 		}
-		item.Priority = new(uint32(n))
+		item.Priority = &priority
 	}
-	if id := r.id.in(cells); id != "" {
-		r.rowsByID[id] = append(r.rowsByID[id], len(r.file.Items))
-	}
-	r.file.Items, r.file.Lines = append(r.file.Items, item), append(r.file.Lines, line)
 	return nil
 }
 

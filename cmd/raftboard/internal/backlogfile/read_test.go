@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 
 	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
@@ -27,6 +28,17 @@ func template(t testing.TB, text string) Template {
 		t.Fatal(err)
 	}
 	return key
+}
+
+func itemsOf(f *File) (items []*boardpb.Item) {
+	for i := range f.Len() {
+		item, err := f.Item(i)
+		if err != nil {
+			panic(err)
+		}
+		items = append(items, item)
+	}
+	return items
 }
 
 func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
@@ -61,8 +73,8 @@ func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
 	} {
 		for _, key := range []string{"c/{ID}", "c/{@row}"} {
 			f, err := Read(strings.NewReader(text), Options{Name: "a.csv", Key: template(t, key)})
-			if err != nil || len(f.Items) != 2 || string(f.Items[0].Value) != `{"id":"007","name":"Zoë","n":"1"}` ||
-				string(f.Items[1].Value) != `{"id":"b","name":"x, y","n":"2"}` {
+			if err != nil || len(itemsOf(f)) != 2 || string(itemsOf(f)[0].Value) != `{"id":"007","name":"Zoë","n":"1"}` ||
+				string(itemsOf(f)[1].Value) != `{"id":"b","name":"x, y","n":"2"}` {
 				t.Errorf("%s, %s: %v, %v", name, key, f, err)
 			}
 		}
@@ -86,6 +98,7 @@ func goodFiles() []example {
 	return []example{
 		{text: "", want: ""},
 		{text: "id,p\na,NaN\n", opts: Options{PriorityFrom: "p"}, want: `2 c/a {"id":"a","p":"NaN"}`},
+		{text: "id,p\na,High\nb,No priority\n", opts: Options{PriorityFrom: "p"}, want: `2 c/a {"id":"a","p":"High"} p3 | 3 c/b {"id":"b","p":"No priority"}`},
 		{text: "PAR1\n", key: "c/{line}", want: `1 c/PAR1 "PAR1"`},
 		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingNone}, want: `2 c/1 {"id":"1","t":"\"a"} | 3 c/2 {"id":"2","t":"b\""}`},
 		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}` + spans},
@@ -142,6 +155,32 @@ func goodFiles() []example {
 	}
 }
 
+// describe is the whole items and the notes of a file, or its fault.
+func describe(f *File, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	defer f.Close()
+	var rows []string
+	for i, item := range itemsOf(f) {
+		row := fmt.Sprintf("%d %s %s", f.Line(i), item.Key, item.Value)
+		if item.Priority != nil {
+			row += fmt.Sprint(" p", *item.Priority)
+		}
+		if len(item.Needs) > 0 {
+			row += fmt.Sprint(" ", item.Needs)
+		}
+		if len(item.After) > 0 {
+			row += fmt.Sprint(" after ", item.After)
+		}
+		if item.Assignee != "" {
+			row += " for " + item.Assignee
+		}
+		rows = append(rows, row)
+	}
+	return strings.Join(append(rows, f.Notes...), " | ")
+}
+
 func TestRowsBecomeItems(t *testing.T) {
 	for _, e := range goodFiles() {
 		f, err := e.read(t)
@@ -149,24 +188,7 @@ func TestRowsBecomeItems(t *testing.T) {
 			t.Errorf("%q: %v", e.text, err)
 			continue
 		}
-		var rows []string
-		for i, item := range f.Items {
-			row := fmt.Sprintf("%d %s %s", f.Lines[i], item.Key, item.Value)
-			if item.Priority != nil {
-				row += fmt.Sprint(" p", *item.Priority)
-			}
-			if len(item.Needs) > 0 {
-				row += fmt.Sprint(" ", item.Needs)
-			}
-			if len(item.After) > 0 {
-				row += fmt.Sprint(" after ", item.After)
-			}
-			if item.Assignee != "" {
-				row += " for " + item.Assignee
-			}
-			rows = append(rows, row)
-		}
-		if got := strings.Join(append(rows, f.Notes...), " | "); got != e.want {
+		if got := describe(f, nil); got != e.want {
 			t.Errorf("%q:\n got %s\nwant %s", e.text, got, e.want)
 		}
 	}
@@ -214,6 +236,8 @@ func badFiles() []example {
 		{text: "{\"id\":1,\n\"id\":2}", want: "line 2: a board cannot store"},
 		{text: "{\"id\":1}\n{}", want: `line 2: there is no column "id"`},
 		{text: "id,who\na,Ann Lee\n", opts: Options{AssigneeFrom: "who"}, want: `line 2: the row is for "Ann Lee", which is no name`},
+		{text: "id,who\na,José\n", opts: Options{AssigneeFrom: "who"}, want: `line 2: the row is for "José", which is no name: holds '\u00e9'`},
+		{text: "{\"id\":\u00a01}", want: "line 1: the text is not valid JSON: it has a no-break space"},
 		{text: "id,then\na,p-*\n", key: "c/{id:hash}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "p-*", but --key`},
 		{text: "then\np-*\n", key: "c/{@row}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "p-*", but --key`},
 		{text: "id,then\na,p *\n", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "c/p *", which is not a valid pattern`},
@@ -241,6 +265,7 @@ func TestInputIsAcceptedUpToEachLimitAndRefusedBeyondIt(t *testing.T) {
 		{fileBytes: 4, itemBytes: 11, rows: 2}: "line 2: the items take more than 11 bytes",
 		{fileBytes: 4, itemBytes: 12, rows: 1}: "line 2: the input has more than 1 rows",
 	} {
+		lim.rowBytes = 64
 		if _, err := read(strings.NewReader("a\nb\n"), Options{Key: template(t, "c/{line}")}, lim); fmt.Sprint(err) != want {
 			t.Errorf("%+v: got %v, want %s", lim, err, want)
 		}
@@ -278,13 +303,13 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		seen := map[string]bool{}
-		for i, item := range file.Items {
+		for i, item := range itemsOf(file) {
 			_, _, why := board.CheckJSON(item.Value)
 			for _, key := range append(item.Needs, item.Key) {
 				why += state.CheckKey(key)
 			}
-			if why != "" || seen[item.Key] || file.Lines[i] < file.Lines[max(i-1, 0)] {
-				t.Fatalf("line %d: %v: %s", file.Lines[i], item, why)
+			if why != "" || seen[item.Key] || file.Line(i) < file.Line(max(i-1, 0)) {
+				t.Fatalf("line %d: %v: %s", file.Line(i), item, why)
 			}
 			seen[item.Key] = true
 		}
@@ -304,13 +329,13 @@ func FuzzJSONRows(f *testing.F) {
 			return
 		}
 		file, err := Read(strings.NewReader(text), Options{Format: JSON, Key: template(t, "c/{@row}")})
-		if (err == nil) != valid || valid && len(file.Items) != len(want) {
+		if (err == nil) != valid || valid && len(itemsOf(file)) != len(want) {
 			t.Fatalf("%v, %v", file, err)
 		}
 		for i, row := range want {
 			var value bytes.Buffer
-			if err := json.Compact(&value, row); err != nil || !bytes.Equal(value.Bytes(), file.Items[i].Value) {
-				t.Fatalf("%s became %s", row, file.Items[i].Value)
+			if err := json.Compact(&value, row); err != nil || !bytes.Equal(value.Bytes(), itemsOf(file)[i].Value) {
+				t.Fatalf("%s became %s", row, itemsOf(file)[i].Value)
 			}
 		}
 	})
@@ -331,12 +356,12 @@ func FuzzCells(f *testing.F) {
 			t.Fatal(err)
 		}
 		file, err := Read(&text, Options{Format: CSV, Quoting: QuotingStandard, Key: template(t, "c/{id}")})
-		if err != nil || len(file.Items) != 1 {
+		if err != nil || len(itemsOf(file)) != 1 {
 			t.Fatalf("%v, %v", file, err)
 		}
 		var got struct{ X, Y string }
-		if err := json.Unmarshal(file.Items[0].Value, &got); err != nil || got.X != x || got.Y != y {
-			t.Fatalf("%s, %v", file.Items[0].Value, err)
+		if err := json.Unmarshal(itemsOf(file)[0].Value, &got); err != nil || got.X != x || got.Y != y {
+			t.Fatalf("%s, %v", itemsOf(file)[0].Value, err)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package backlogfile
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +23,7 @@ func (r *reader) readTable(l layout) error {
 	var spanning tally
 	spanning.addSpanning(l.header.line, header)
 	for i, name := range header {
-		header[i] = strings.TrimSpace(name)
+		header[i] = strings.Clone(strings.TrimSpace(name))
 		s.trim = s.trim || header[i] != name // "id, name" shows that spaces are only layout
 	}
 	if err := r.locate(l.header.line, header); err != nil {
@@ -36,19 +35,24 @@ func (r *reader) readTable(l layout) error {
 	if l.named == 0 && r.opts.HeaderLine == 0 { // no name confirms that this line is a header at all
 		r.note("line %d names the columns: %s", l.header.line, quote(strings.Join(header, ", ")))
 	}
+	if s.isSheet {
+		r.sheet.begin(l.header.line, header)
+	}
 	lastLabel := ""
 	members, named := r.memberNames(header), width(header)
 	var cells []string
 	var value []byte
 	var short, repeated tally
 	for s.more() {
-		line, rest := s.line, s.text
+		line, rest := s.line, s.view()
 		var err error
 		if cells, err = s.next(cells[:0]); err != nil {
 			return err
 		}
 		record := rest[:len(rest)-len(s.text)]
-		if err := r.checkSwallowed(line, record, s.delimiter, len(header)); err != nil {
+		if s.isSheet {
+			r.sheet.enter(line, cells)
+		} else if err := r.checkSwallowed(line, record, s.delimiter, len(header)); err != nil {
 			return err
 		}
 		spanning.addSpanning(line, cells)
@@ -73,19 +77,38 @@ func (r *reader) readTable(l layout) error {
 			}
 			cells = append(cells, make([]string, named-len(cells))...)
 		}
+		seen := cells // by the key and the flags that name a column
+		if s.isSheet {
+			if r.sheet.skipsRow(line) {
+				r.rowNumber++ // so that another filter gives a row the same {@row}
+				continue
+			}
+			cells, seen = r.sheet.fillMerged(line, cells)
+		}
 		value = append(value[:0], '{')
 		for i, cell := range cells[:min(len(cells), len(header))] {
-			if header[i] != "" || strings.TrimSpace(cell) != "" {
-				value = append(render.AppendString(append(value, members[i]...), cell), ',')
+			if header[i] == "" && strings.TrimSpace(cell) == "" || s.isSheet && r.sheet.skipsCell(line, i, cell) {
+				continue
+			}
+			value = append(render.AppendString(append(value, members[i]...), cell), ',')
+			if s.isSheet {
+				value = r.sheet.appendLink(value, line, i, cell)
+			}
+			if len(value) > r.limits.rowBytes { // a merged cell or a link can repeat a long text in every column
+				return r.rowTooLong(line)
 			}
 		}
-		value[len(value)-1], lastLabel = '}', cells[0]
-		if err := r.add(line, bytes.Clone(value), cells); err != nil {
+		value = append(value[:max(1, len(value)-1)], '}')
+		items := r.file.Len()
+		if err := r.add(line, value, seen); err != nil {
 			return err
+		}
+		if r.file.Len() > items {
+			lastLabel = cells[0]
 		}
 	}
 	if slices.Contains([]string{"total", "totals", "grandtotal", "sum"}, strings.TrimSuffix(foldName(lastLabel), ":")) {
-		r.note("line %d looks like a row of totals, but it becomes an item like any other row", r.file.Lines[len(r.file.Lines)-1])
+		r.note("line %d looks like a row of totals, but it becomes an item like any other row", r.file.Line(r.file.Len()-1))
 	}
 	if !s.isSheet {
 		r.noteSpanning(spanning)
@@ -123,13 +146,16 @@ func (r *reader) memberNames(header []string) [][]byte {
 }
 
 // readLines reads plain lines. A line becomes a JSON string.
-func (r *reader) readLines(text string) error {
+func (r *reader) readLines(text window) error {
 	if err := r.locate(1, []string{lineColumn}); err != nil {
 		return err
 	}
 	number, padded := 0, false
-	for line := range strings.SplitSeq(text, "\n") {
-		if number++; strings.TrimSpace(line) == "" {
+	for line, whole := range text.lines() {
+		if number++; !whole {
+			return r.rowTooLong(number)
+		}
+		if strings.TrimSpace(line) == "" {
 			continue
 		}
 		if !padded && line != strings.TrimSpace(line) { // a file's name may have such spaces

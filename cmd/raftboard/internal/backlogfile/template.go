@@ -95,7 +95,7 @@ func (r *reader) keyOf(line int, value []byte, cells []string) (string, error) {
 	key := r.opts.Key.expand(func(i int) string {
 		switch r.opts.Key.placeholders[i].name {
 		case rowNumber:
-			return strconv.Itoa(len(r.file.Items) + 1)
+			return strconv.Itoa(r.rowNumber + 1)
 		case rowHash:
 			return hash(value)
 		}

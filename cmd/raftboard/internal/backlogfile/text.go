@@ -1,6 +1,8 @@
 package backlogfile
 
 import (
+	"io"
+	"iter"
 	"strings"
 	"unicode/utf8"
 
@@ -18,45 +20,121 @@ const (
 	splitHint     = "split the file and post the parts one after the other, prerequisites first"
 )
 
-// decode returns the input as UTF-8 whose lines end with "\n".
-func (r *reader) decode(text string) (string, error) {
-	enc, err := r.encodingOf(text)
-	if err != nil {
-		return "", err
+// pieces yields the text in parts that split neither a character, nor a line break, nor a byte order mark from the line break before it.
+func (w window) pieces() iter.Seq[string] {
+	const slack = 16
+	splits := func(last byte, rest string) bool {
+		return !utf8.RuneStart(rest[0]) || last == '\r' && strings.Contains(rest[:min(3, len(rest))], "\n") ||
+			(last == '\r' || last == '\n') && strings.HasPrefix(rest, byteOrderMark)
 	}
-	bad := firstInvalid(text)
-	if enc != unicode.UTF8 {
-		if text, err = enc.NewDecoder().String(text); err != nil {
-			return "", err
+	return func(yield func(string) bool) {
+		for size := w.r.limits.rowBytes / 64; w.more(); {
+			text := w.slice(w.at, w.at+int64(size+slack))
+			n := min(size, len(text))
+			for n < len(text) && splits(text[n-1], text[n:]) {
+				n++
+			}
+			if w.skip(n); !yield(text[:n]) {
+				return
+			}
 		}
-		bad = strings.IndexRune(text, utf8.RuneError) // the decoders replace what they cannot read
 	}
-	if bad >= 0 {
-		return "", errorAt(lineAt(text, bad), encodingHint, "the text is not valid %v", enc)
+}
+
+// survey is what must be known of a whole text before its first row can be read.
+type survey struct {
+	invalid, replaced, nul int  // the first line with a byte that is not UTF-8, with U+FFFD and with a NUL, or 0
+	multiByte              bool // it has a valid character of several bytes
+	lineFeeds, loneReturns int
+	untidy                 bool // it has a carriage return, or a byte order mark behind a line break
+}
+
+func surveyOf(text window) (s survey) {
+	for piece := range text.pieces() {
+		mark := func(line *int, offset int) {
+			if *line == 0 && offset >= 0 {
+				*line = s.lineFeeds + lineAt(piece, offset)
+			}
+		}
+		mark(&s.invalid, firstInvalid(piece))
+		mark(&s.replaced, strings.Index(piece, "\ufffd"))
+		mark(&s.nul, strings.IndexByte(piece, 0))
+		s.untidy = s.untidy || strings.Contains(piece, "\r") || strings.Contains(piece, "\n"+byteOrderMark)
+		s.lineFeeds += strings.Count(piece, "\n")
+		s.loneReturns += strings.Count(withoutCRLF(piece), "\r")
 	}
-	if at := strings.IndexByte(text, 0); at >= 0 {
-		return "", errorAt(lineAt(text, at), `if NUL separates the rows, pipe the file through tr '\0' '\n'`, "the text has a NUL byte")
+	if s.invalid > 0 { // the search is slow, and matters only then
+		for piece := range text.pieces() {
+			s.multiByte = s.multiByte || strings.ContainsFunc(piece, func(c rune) bool { return c >= utf8.RuneSelf && c != utf8.RuneError })
+		}
 	}
+	return s
+}
+
+func withoutCRLF(text string) string {
 	text = strings.ReplaceAll(text, "\r\r\n", "\n") // CRLF written through a Windows text stream
-	text = strings.ReplaceAll(text, "\r\n", "\n")
-	if strings.Count(text, "\r") > strings.Count(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n")
+	return strings.ReplaceAll(text, "\r\n", "\n")
+}
+
+// decode returns the input as UTF-8 whose lines end with "\n".
+func (r *reader) decode(text window, found survey) (window, error) {
+	enc, err := r.encodingOf(text.view(), found)
+	if err != nil {
+		return text, err
 	}
-	text = strings.ReplaceAll(text, "\n"+byteOrderMark, "\n") // files joined with cat
-	return strings.TrimRight(strings.TrimLeft(text, byteOrderMark), "\x1a\r"), nil
+	bad := found.invalid
+	if enc != unicode.UTF8 {
+		decoded := r.newSpool()
+		if _, err := io.Copy(decoded, enc.NewDecoder().Reader(text.source.Reader())); err != nil {
+			return text, err
+		}
+		text.source.Close()
+		text = r.windowOn(decoded)
+		found = surveyOf(text)
+		bad = found.replaced // the decoders replace what they cannot read
+	}
+	if bad > 0 {
+		return text, errorAt(bad, encodingHint, "the text is not valid %v", enc)
+	}
+	if found.nul > 0 {
+		return text, errorAt(found.nul, `if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`, "the text has a NUL byte")
+	}
+	if found.untidy {
+		tidy := r.newSpool()
+		for piece := range text.pieces() {
+			if piece = withoutCRLF(piece); found.loneReturns > found.lineFeeds {
+				piece = strings.ReplaceAll(piece, "\r", "\n")
+			}
+			tidy.Append([]byte(strings.ReplaceAll(piece, "\n"+byteOrderMark, "\n"))) // files joined with cat
+		}
+		text.source.Close()
+		text = r.windowOn(tidy)
+	}
+	for strings.HasPrefix(text.view(), byteOrderMark) {
+		text.skip(len(byteOrderMark))
+	}
+	text.trimEnd(func(c rune) bool { return c == '\x1a' || c == '\r' })
+	return text, nil
 }
 
 // withoutCodeFence removes a Markdown fence around the whole text, as models write it. The lines
 // keep their numbers.
-func withoutCodeFence(text string) string {
-	body, closed := strings.CutSuffix(strings.TrimRight(text, " \n"), "\n```")
-	if start := strings.IndexByte(body, '\n'); closed && start >= 0 && strings.HasPrefix(body, "```") {
-		return text[start : len(body)+1]
+func withoutCodeFence(text window) window {
+	const fence = "```"
+	body := text
+	body.trimEnd(func(c rune) bool { return c == ' ' || c == '\n' })
+	if strings.HasPrefix(body.view(), fence) && strings.HasSuffix(body.tail(), "\n"+fence) {
+		body.end -= int64(len(fence))
+		if start := strings.IndexByte(body.view(), '\n'); start >= 0 && body.at+int64(start)+1 < body.end {
+			body.skip(start)
+			return body
+		}
 	}
 	return text
 }
 
-func (r *reader) encodingOf(raw string) (encoding.Encoding, error) {
+// encodingOf goes by the start of the input and by the survey of all of it.
+func (r *reader) encodingOf(raw string, found survey) (encoding.Encoding, error) {
 	switch marked := userfile.MarkedEncoding(raw); {
 	case marked != nil:
 		return marked, nil
@@ -72,11 +150,10 @@ func (r *reader) encodingOf(raw string) (encoding.Encoding, error) {
 		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), nil
 	}
 	// A file with valid multi-byte characters beside invalid bytes is damaged UTF-8, not Latin-1.
-	bad := firstInvalid(raw)
-	if bad < 0 || strings.ContainsFunc(raw, func(c rune) bool { return c >= utf8.RuneSelf && c != utf8.RuneError }) {
+	if found.invalid == 0 || found.multiByte {
 		return unicode.UTF8, nil
 	}
-	r.noteLoss("line %d is not UTF-8, so the file is read as Windows-1252 (Latin-1); --encoding names another encoding", lineAt(raw, bad))
+	r.noteLoss("line %d is not UTF-8, so the file is read as Windows-1252 (Latin-1); --encoding names another encoding", found.invalid)
 	return charmap.Windows1252, nil
 }
 

@@ -1,13 +1,14 @@
 package backlogfile
 
 import (
+	"bufio"
 	"compress/gzip"
 	"errors"
 	"io"
 	"io/fs"
-	"runtime"
 	"strings"
-	"unicode/utf8"
+
+	"raftboard/cmd/raftboard/internal/spool"
 )
 
 const (
@@ -21,83 +22,104 @@ const (
 	damagedHint = "copy or export the file again; nothing was posted"
 )
 
+// newSpool returns a spool that closeSpools frees.
+func (r *reader) newSpool() *spool.Spool {
+	s := &spool.Spool{Memory: r.limits.memoryBytes, NoDisk: r.opts.NoDisk}
+	r.spools = append(r.spools, s)
+	return s
+}
+
 // readBytes returns the whole input, unpacked if it is gzip.
-func (r *reader) readBytes(in io.Reader) (string, error) {
-	raw, err := r.readAll(in)
+func (r *reader) readBytes(in io.Reader) (window, error) {
+	raw, err := r.copyInput(in)
+	if err != nil {
+		return window{}, err
+	}
 	name, namedGzip := strings.CutSuffix(strings.ToLower(r.opts.Name), ".gz")
 	r.opts.Name = name
-	switch {
-	case err != nil:
-		return "", err
-	case strings.HasPrefix(raw, gzipMagic), namedGzip && len(raw) < len(gzipMagic):
-		return r.gunzip(raw)
+	if start := raw.slice(0, int64(len(gzipMagic))); start == gzipMagic || namedGzip && len(start) < len(gzipMagic) {
+		return r.gunzip(raw.source)
 	}
 	return raw, nil
 }
 
-// readAll collects pieces and joins them once, because a buffer that grows would leave several
-// times its size behind.
-func (r *reader) readAll(in io.Reader) (string, error) {
+// copyInput is the only pass over the input itself, so what is posted is what was checked.
+func (r *reader) copyInput(in io.Reader) (window, error) {
 	tooLarge := errorAt(0, splitHint, "the input is larger than %d bytes", r.limits.fileBytes)
-	if file, is := in.(fs.File); is {
-		if info, err := file.Stat(); err == nil && info.Size() > r.limits.fileBytes {
-			return "", tooLarge
-		}
+	size, modified := fileVersion(in)
+	if size > r.limits.fileBytes {
+		return window{}, tooLarge
 	}
-	const manyPieces = 64
-	var pieces []string
-	buffer := make([]byte, 256<<10)
-	for size := int64(0); ; {
-		n, err := io.ReadFull(in, buffer)
-		if size += int64(n); size > r.limits.fileBytes {
-			return "", tooLarge
-		}
-		pieces = append(pieces, string(buffer[:n]))
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			break
-		}
-		if err != nil {
-			return "", err
-		}
+	raw := r.newSpool()
+	if _, err := io.Copy(raw, io.LimitReader(in, r.limits.fileBytes+1)); err != nil {
+		return window{}, err
 	}
-	if len(pieces) > manyPieces {
-		defer runtime.GC() // lets the items take the memory of the pieces
+	if raw.Size() > r.limits.fileBytes {
+		return window{}, tooLarge
 	}
-	return strings.Join(pieces, ""), nil
+	if sizeNow, modifiedNow := fileVersion(in); sizeNow != size || modifiedNow != modified {
+		r.noteLoss("the file changed while it was read, so rows may be missing or out of date; run the command again once the file is complete")
+	}
+	return r.windowOn(raw), nil
 }
 
-// gunzip unpacks twice. The first pass keeps nothing, so a file that is damaged or expands without
-// end is refused before it takes any memory.
-func (r *reader) gunzip(packed string) (string, error) {
-	unpack := func(to io.Writer) (int64, error) {
-		in, err := gzip.NewReader(strings.NewReader(packed))
-		if err != nil {
+// fileVersion returns zeros unless the input is a regular file.
+func fileVersion(in io.Reader) (size, modified int64) {
+	if file, is := in.(fs.File); is {
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return info.Size(), info.ModTime().UnixNano()
+		}
+	}
+	return 0, 0
+}
+
+// gunzip unpacks one member after the other, because the library takes padding for a damaged member.
+func (r *reader) gunzip(packed *spool.Spool) (window, error) {
+	defer packed.Close()
+	in, text := bufio.NewReader(packed.Reader()), r.newSpool()
+	for member, buffer := new(gzip.Reader), make([]byte, 32<<10); ; {
+		err := member.Reset(in)
+		if err == nil {
+			member.Multistream(false)
+			_, err = io.CopyBuffer(text, io.LimitReader(member, r.mostUnpacked(packed.Size())+1-text.Size()), buffer)
+		}
+		switch {
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+			return window{}, errorAt(0, damagedHint, "the gzip file is cut off")
+		case err != nil:
+			return window{}, errorAt(0, damagedHint, "the gzip file is damaged: %v", err)
+		}
+		if err := r.checkUnpacked(text.Size(), packed.Size(), "if you trust the file, unpack it with gunzip first"); err != nil {
+			return window{}, err
+		}
+		switch next, err := skipPadding(in); {
+		case err == io.EOF:
+			return r.windowOn(text), nil
+		case err != nil:
+			return window{}, err
+		case next != gzipMagic[0]:
+			return window{}, errorAt(0, "if rows were appended to the file, unpack all of it with gzip -cdf first; otherwise "+damagedHint,
+				"the gzip file is damaged: other data follows its compressed part")
+		}
+	}
+}
+
+// skipPadding skips the zeros with which dd and tar fill a block, and the line break that a script adds.
+func skipPadding(in *bufio.Reader) (next byte, err error) {
+	for next == 0 || next == '\r' || next == '\n' {
+		if next, err = in.ReadByte(); err != nil {
 			return 0, err
 		}
-		return io.Copy(to, io.LimitReader(in, r.mostUnpacked(len(packed))+1))
 	}
-	size, err := unpack(io.Discard)
-	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "", errorAt(0, damagedHint, "the gzip file is cut off")
-	case err != nil:
-		return "", errorAt(0, damagedHint, "the gzip file is damaged: %v", err)
-	}
-	if err := r.checkUnpacked(size, len(packed), "if you trust the file, unpack it with gunzip first"); err != nil {
-		return "", err
-	}
-	var text strings.Builder
-	text.Grow(int(size))
-	_, err = unpack(&text)
-	return text.String(), err
+	return next, in.UnreadByte()
 }
 
-func (r *reader) mostUnpacked(packed int) int64 {
-	return min(r.limits.fileBytes, max(r.limits.anyExpansionBytes, maxExpansion*int64(packed)))
+func (r *reader) mostUnpacked(packed int64) int64 {
+	return min(r.limits.fileBytes, max(r.limits.anyExpansionBytes, maxExpansion*packed))
 }
 
 // checkUnpacked refuses a packed file that has given size bytes, if that is too much.
-func (r *reader) checkUnpacked(size int64, packed int, hint string) error {
+func (r *reader) checkUnpacked(size, packed int64, hint string) error {
 	switch most := r.mostUnpacked(packed); {
 	case size <= most:
 		return nil
@@ -108,7 +130,7 @@ func (r *reader) checkUnpacked(size int64, packed int, hint string) error {
 }
 
 // refuseBinary names a known format that is not text, and says how to convert it.
-func refuseBinary(raw string) error {
+func refuseBinary(raw string, found survey) error {
 	const convert = "convert it to JSON Lines first, for example with "
 	for _, kind := range []struct {
 		offset            int
@@ -126,7 +148,7 @@ func refuseBinary(raw string) error {
 		{257, "ustar", "a tar archive", "unpack it, and post the file in it"},
 	} {
 		// Some of these marks are words, with which a text may start too.
-		if strings.HasPrefix(raw[min(kind.offset, len(raw)):], kind.magic) && (strings.Contains(raw, "\x00") || !utf8.ValidString(raw)) {
+		if strings.HasPrefix(raw[min(kind.offset, len(raw)):], kind.magic) && (found.nul > 0 || found.invalid > 0) {
 			return errorAt(0, kind.hint, "the input is %s, which this command does not read", kind.name)
 		}
 	}

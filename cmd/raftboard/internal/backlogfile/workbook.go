@@ -1,131 +1,86 @@
 package backlogfile
 
 import (
-	"archive/zip"
-	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
-	"path"
-	"slices"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"raftboard/cmd/raftboard/internal/spool"
+	"raftboard/internal/platform"
 )
 
 const saveAsCSVHint = "if you trust the workbook, save the sheet as CSV"
 
+// openBook is a workbook as the library reads it, and as the survey does.
+type openBook struct {
+	*excelize.File
+	survey      *bookSurvey
+	sheets      map[string]*sheetSurvey
+	packedBytes int64
+}
+
+// sheet must come before the library reads a row of that sheet.
+func (b *openBook) sheet(name string) (_ *sheetSurvey, err error) {
+	if b.sheets[name] == nil {
+		b.sheets[name], err = b.survey.surveySheet(name)
+	}
+	return b.sheets[name], err
+}
+
 // readWorkbook reads one sheet of an .xlsx file as a table. Its rows count as lines.
-func (r *reader) readWorkbook(raw string) (err error) {
-	if err := r.checkArchive(raw); err != nil {
-		return err
-	}
-	rows, err := r.sheetRows(raw)
-	if _, explained := errors.AsType[*Error](err); err != nil && !explained {
+func (r *reader) readWorkbook(raw *spool.Spool) error {
+	s, err := r.unpackSheet(raw)
+	switch _, explained := errors.AsType[*Error](err); {
+	case errors.Is(err, errLongElement):
+		return errorAt(0, saveAsCSVHint, "a cell or another element of the workbook takes more than %d bytes", r.limits.rowBytes)
+	case err != nil && !explained:
 		return damagedWorkbook(err)
-	}
-	if err != nil {
+	case s == nil || err != nil:
 		return err
 	}
-	s := scanner{isSheet: true, rows: rows, line: 1}
-	for _, row := range rows {
-		s.columns = max(s.columns, width(row))
-	}
+	defer r.sheet.noteDifferences() // also after a fault, which they may explain
 	s.skipTo(r.opts.HeaderLine)
-	return r.readTable(r.layoutWith(s))
+	return r.readTable(r.layoutWith(*s))
 }
 
 func damagedWorkbook(cause any) error {
 	return errorAt(0, damagedHint, "the workbook is cut off or damaged: %v", cause)
 }
 
-// checkArchive reads every part once, because the library takes a damaged sheet for a shorter one.
-func (r *reader) checkArchive(raw string) error {
-	archive, err := zip.NewReader(strings.NewReader(raw), int64(len(raw)))
-	if err != nil {
-		return damagedWorkbook(err)
-	}
-	if !slices.ContainsFunc(archive.File, func(f *zip.File) bool { return strings.HasSuffix(f.Name, "workbook.xml") }) {
-		return errorAt(0, "save an .ods, .xlsb or Numbers file as .xlsx or CSV; unpack an archive, and post the file in it",
-			"the input is a zip archive, but not an .xlsx workbook")
-	}
-	size := int64(0)
-	for _, f := range archive.File { // archive/zip refuses a part that is longer than it says
-		size += int64(min(f.UncompressedSize64, uint64(r.limits.fileBytes)+1))
-		if err := r.checkUnpacked(size, len(raw), saveAsCSVHint); err != nil {
-			return err
-		}
-	}
-	uncomputed := ""
-	for _, f := range archive.File {
-		cell, err := checkPart(f)
-		if err != nil {
-			return damagedWorkbook(err)
-		}
-		if uncomputed == "" {
-			uncomputed = cell
-		}
-	}
-	if uncomputed != "" {
-		r.noteLoss("the workbook has formulas without a stored result, which are read as empty (the first in cell %s); saving it in a spreadsheet program computes them", quote(uncomputed))
-	}
-	return nil
-}
-
-// checkPart verifies a part's checksum and XML. It returns the first cell with a formula but no result.
-func checkPart(f *zip.File) (uncomputed string, err error) {
-	in, err := f.Open()
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = in.Close() }()
-	if path.Ext(f.Name) != ".xml" || !strings.Contains(f.Name, "worksheets") {
-		_, err := io.Copy(io.Discard, in)
-		return "", err
-	}
-	var cell, element string
-	var awaitsResult, isText bool
-	for decoder := xml.NewDecoder(in); ; {
-		token, err := decoder.Token()
-		if err == io.EOF {
-			return uncomputed, nil
-		}
-		switch token := token.(type) {
-		case nil:
-			return "", err
-		case xml.StartElement:
-			if element = token.Name.Local; element == "c" {
-				cell, isText, awaitsResult = attribute(token, "r"), attribute(token, "t") == "str", false
-			}
-			// An empty text is a result, but an empty number is not.
-			awaitsResult = element == "f" || awaitsResult && (element != "v" || !isText)
-		case xml.CharData:
-			awaitsResult = awaitsResult && element != "v" && element != "t"
-		case xml.EndElement:
-			if element = ""; token.Name.Local == "c" && awaitsResult && uncomputed == "" {
-				uncomputed = cell
-			}
-		}
-	}
-}
-
-func attribute(element xml.StartElement, name string) string {
-	for _, a := range element.Attr {
-		if a.Name.Local == name {
-			return a.Value
-		}
-	}
-	return ""
-}
-
-// sheetRows returns the cells of the chosen sheet as text.
-func (r *reader) sheetRows(raw string) (rows [][]string, err error) {
+// unpackSheet returns the rows of the chosen sheet, or nil if no sheet has data.
+func (r *reader) unpackSheet(raw *spool.Spool) (_ *scanner, err error) {
 	defer func() {
 		if cause := recover(); cause != nil { // the library trusts the indexes in a file
 			err = damagedWorkbook(cause)
 		}
 	}()
+	parts, err := r.openArchive(raw)
+	if err != nil {
+		return nil, err
+	}
+	book := &openBook{sheets: map[string]*sheetSurvey{}, packedBytes: raw.Size()}
+	if book.survey, err = surveyBook(parts); err != nil {
+		return nil, err
+	}
 	// With both limits equal, the library writes no temporary files.
-	book, err := excelize.OpenReader(strings.NewReader(raw), excelize.Options{UnzipSizeLimit: r.limits.fileBytes, UnzipXMLSizeLimit: r.limits.fileBytes})
+	options := excelize.Options{UnzipSizeLimit: r.limits.fileBytes, UnzipXMLSizeLimit: r.limits.fileBytes}
+	if parts.unpacked > int64(r.limits.memoryBytes) {
+		if options.TmpDir, err = copyToFolder(raw, parts.unpacked); err != nil && r.opts.NoDisk != nil {
+			r.opts.NoDisk(err)
+		}
+	}
+	if options.TmpDir == "" {
+		book.File, err = excelize.OpenReader(raw.Reader(), options)
+	} else {
+		defer func() { _ = os.RemoveAll(options.TmpDir) }()
+		options.UnzipXMLSizeLimit = int64(r.limits.memoryBytes)
+		book.File, err = excelize.OpenFile(filepath.Join(options.TmpDir, copyName), options)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +89,60 @@ func (r *reader) sheetRows(raw string) (rows [][]string, err error) {
 	if err != nil || sheet == "" {
 		return nil, err
 	}
-	cells, err := newCellReader(book)
+	rows, err := r.sheetRows(book, sheet)
+	if options.TmpDir != "" && checkRoom(options.TmpDir, 1<<20) != nil {
+		return nil, errorAt(0, "set TMPDIR to a folder with more room", "%s filled up while the workbook was read", spool.Dir())
+	}
+	return rows, err
+}
+
+const copyName = "copy.xlsx"
+
+// copyToFolder makes a folder with a copy of the workbook, and with room for the library to unpack it.
+func copyToFolder(raw *spool.Spool, unpacked int64) (dir string, err error) {
+	if err := checkRoom(spool.Dir(), raw.Size()+3*unpacked); err != nil {
+		return "", err
+	}
+	if dir, err = os.MkdirTemp(spool.Dir(), "raftboard-"); err != nil {
+		return "", err
+	}
+	file, err := os.Create(filepath.Join(dir, copyName))
+	if err == nil {
+		_, err = io.Copy(file, raw.Reader())
+		err = errors.Join(err, file.Close())
+	}
+	if err != nil {
+		return "", errors.Join(err, os.RemoveAll(dir))
+	}
+	return dir, nil
+}
+
+// checkRoom is needed because the library ignores a failed write to its temporary files, and then gives wrong cells.
+func checkRoom(dir string, bytes int64) error {
+	free, err := platform.DiskFree(dir)
+	if err != nil {
+		return fmt.Errorf("the free space in %s is unknown", dir)
+	}
+	if free < uint64(bytes) {
+		return fmt.Errorf("%s has less than %d bytes free", dir, bytes)
+	}
+	return nil
+}
+
+// sheetRows writes the cells of a sheet to a spool as CSV.
+func (r *reader) sheetRows(book *openBook, sheet string) (*scanner, error) {
+	survey, err := book.sheet(sheet)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkUnpacked(survey.bytes, book.packedBytes, saveAsCSVHint); err != nil {
+		return nil, err
+	}
+	if survey.longLine > 0 {
+		return nil, r.rowTooLong(survey.longLine)
+	}
+	r.sheet = &sheetLayout{sheetSurvey: survey, r: r}
+	cells, err := newCellReader(book.File)
 	if err != nil {
 		return nil, err
 	}
@@ -142,14 +150,15 @@ func (r *reader) sheetRows(raw string) (rows [][]string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	defer func() { _ = stored.Close() }()
 	shown, err := book.Rows(sheet)
 	if err != nil {
 		return nil, err
 	}
+	defer func() { _ = shown.Close() }()
 	const bytesPerCell = 16
-	var hidden tally
-	for size := int64(0); stored.Next() && shown.Next(); {
-		line, isHidden := len(rows)+1, stored.GetRowOpts().Hidden
+	text, columns := r.newSpool(), 0
+	for line, size := 1, int64(0); stored.Next() && shown.Next(); line++ {
 		row, err := stored.Columns(excelize.Options{RawCellValue: true})
 		formatted, formatErr := shown.Columns()
 		if err := errors.Join(err, formatErr); err != nil {
@@ -161,27 +170,34 @@ func (r *reader) sheetRows(raw string) (rows [][]string, err error) {
 			}
 			size += bytesPerCell + int64(len(row[i]))
 		}
-		// Many cells can share one long text, and one far cell makes a wide row.
-		if err := r.checkUnpacked(size, len(raw), saveAsCSVHint); err != nil {
+		// One far cell makes a wide row.
+		if err := r.checkUnpacked(size, book.packedBytes, saveAsCSVHint); err != nil {
 			return nil, err
 		}
-		if isHidden && width(row) > 0 {
-			hidden.add(line)
-		}
-		rows = append(rows, row)
-	}
-	if hidden.rows > 0 {
-		r.note("rows that are hidden or filtered out become items too (%v)", hidden)
+		r.record, columns = appendRecord(r.record[:0], row), max(columns, min(width(row), maxColumns))
+		text.Append(r.record)
 	}
 	if cells.long.rows > 0 {
 		r.noteLoss("a spreadsheet keeps 15 digits of a number, so longer ones may have been rounded; store ids as text (%v)", cells.long)
 	}
-	return rows, stored.Error()
+	return &scanner{window: r.windowOn(text), line: 1, delimiter: ',', isSheet: true, columns: columns}, stored.Error()
+}
+
+func appendRecord(record []byte, cells []string) []byte {
+	for i, cell := range cells {
+		if i > 0 {
+			record = append(record, ',')
+		}
+		if cell != "" {
+			record = append(append(append(record, '"'), strings.ReplaceAll(cell, `"`, `""`)...), '"')
+		}
+	}
+	return append(record, '\n')
 }
 
 // chooseSheet returns the sheet that the options name, or else the only visible one with data, or with
 // the columns that they name.
-func (r *reader) chooseSheet(book *excelize.File) (string, error) {
+func (r *reader) chooseSheet(book *openBook) (string, error) {
 	sheets := book.GetSheetList()
 	if r.opts.Sheet != "" {
 		if found := findColumn(sheets, r.opts.Sheet); len(found) == 1 {
@@ -214,12 +230,20 @@ func (r *reader) chooseSheet(book *excelize.File) (string, error) {
 }
 
 // sampleSheet tells whether a sheet has data, and whether one of its first rows has all the named columns.
-func (r *reader) sampleSheet(book *excelize.File, sheet string) (hasData, fits bool, err error) {
+func (r *reader) sampleSheet(book *openBook, sheet string) (hasData, fits bool, err error) {
+	survey, err := book.sheet(sheet)
+	if err != nil {
+		return false, false, err
+	}
 	rows, err := book.Rows(sheet)
 	if err != nil {
 		return false, false, err
 	}
-	for sampled := 0; sampled < sampleRecords && !fits && rows.Next(); {
+	defer func() { _ = rows.Close() }()
+	for line, sampled := 1, 0; sampled < sampleRecords && !fits && rows.Next(); line++ {
+		if line == survey.longLine {
+			return true, false, nil
+		}
 		row, err := rows.Columns(excelize.Options{RawCellValue: true})
 		if err != nil {
 			return false, false, err

@@ -20,6 +20,8 @@ const (
 	kindDuration = "elapsed"
 )
 
+const lastDay = 2_958_465 // 9999-12-31
+
 // cellReader turns cells into text that does not depend on the locale or on how many digits a cell shows.
 //
 // The library's rows carry no types. So each number format of the workbook is replaced with one that
@@ -102,7 +104,6 @@ func (c *cellReader) text(line int, stored, formatted string) string {
 	}
 	number, err := strconv.ParseFloat(stored, 64)
 	kind := strings.TrimPrefix(formatted, "-")
-	const lastDay = 2_958_465 // 9999-12-31
 	switch {
 	case err != nil: // a date that is stored in ISO 8601
 		return stored

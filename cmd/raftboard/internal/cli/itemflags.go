@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/fsm/state"
 )
 
@@ -26,10 +27,11 @@ type ItemUsage struct{ Priority, Delay, Needs, After, Assignee string }
 func (f *ItemFlags) Declare(c *cobra.Command, comp Completer, usage ItemUsage) {
 	fs := c.Flags()
 	fs.Func("priority", usage.Priority, func(text string) error {
-		if text = strings.TrimPrefix(strings.ToLower(text), "p"); len(text) != 1 || text[0] < '0' || text[0] > '9' {
-			return errors.New("a priority is a whole number from 0 to 9")
+		priority, ok := userfile.Priority(text)
+		if !ok {
+			return errors.New("a priority is " + userfile.PriorityForms)
 		}
-		f.Priority = new(uint32(text[0] - '0'))
+		f.Priority = &priority
 		return nil
 	})
 	fs.Var(&f.Delay, "delay", usage.Delay)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -92,7 +93,7 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 	value.Declare(single)
 	from.declare(backlog)
 	order.Declare(c, a.completer, cli.ItemUsage{
-		Priority: "give the item this priority, `0..9`; 0 is claimed first (default 5)",
+		Priority: "give the item this priority, `0..9` or a word such as high; 0 is claimed first (default 5)",
 		Delay:    "keep the item from being claimed for this long, such as 90s or 7d",
 		Needs:    "hold the item back until the items with these `keys` are done",
 		After:    "hold the item back until the items with these `keys` or patterns are done, parked or cancelled",
@@ -143,7 +144,9 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 		if r.GetTally().GetRestored() > 0 {
 			a.console.Warn("note: %s was on the board and had lost its input, which it now has again", item.Key)
 		}
-		defer a.noteUnmatched(ctx, []*boardpb.Item{item})
+		posted := slices.All([]*boardpb.Item{item})
+		defer a.notePaused(ctx, item.Key, posted)
+		defer a.noteUnmatched(ctx, item.Key, posted)
 		return a.console.PrintWrite("posted", cmd, r)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {

@@ -9,7 +9,6 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -40,21 +39,26 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil}, nil
 }
 
-// items also completes the prerequisites that are ids with a slash, which the file's reader took for whole keys.
-func (c *backlogCheck) items(file *backlogfile.File) error {
-	for i, item := range file.Items {
+// items also sums up the list for the notes.
+func (c *backlogCheck) items(list *postList) error {
+	list.patterns, list.growth = map[string]bool{}, make([]uint16, list.Len())
+	for i, item := range list.all() {
 		if err := c.item(item); err != nil {
 			return &client.ItemError{Index: i, Err: err}
 		}
-		for _, list := range [][]string{item.Needs, item.After} {
-			for j, id := range list {
-				if file.KeyOfID != nil && !c.isLeased(id) && c.isLeased(file.KeyOfID(id)) {
-					list[j] = file.KeyOfID(id)
-				}
+		list.keys.add(item.Key)
+		list.steered = list.steered || isSteered(item)
+		for _, entry := range item.After {
+			if isPattern(entry) {
+				list.patterns[entry] = true
 			}
 		}
+		// A done item has one more version and the earlier states of its lease, unless its namespace removes it.
+		if space := c.schema.Find(item.Key); space.KeepDone == 0 && space.KeepDoneMs == 0 {
+			list.growth[i] = uint16(400 + len(item.Key))
+		}
 	}
-	return nil
+	return list.err
 }
 
 // isLeased tells whether a key, or some key of a pattern, can be an item.
@@ -101,51 +105,32 @@ func (c *backlogCheck) namespaceHint(key string) string {
 	return c.a.console.Hint("{schema} shows the namespaces; $hash; to add a namespace, an operator runs {board-settings -b $board $pattern:mode=leased}", hash, c.board.Name(), pattern)
 }
 
-// patternOf returns a pattern that matches all the items, and as little else as is easy to say.
-func patternOf(items []*boardpb.Item) string {
-	prefix := items[0].Key[:strings.LastIndexByte(items[0].Key, '/')+1]
-	for _, item := range items {
-		for !strings.HasPrefix(item.Key, prefix) {
-			prefix = prefix[:strings.LastIndexByte(prefix[:len(prefix)-1], '/')+1]
-		}
-	}
-	for _, item := range items {
-		if strings.Contains(item.Key[len(prefix):], "/") {
-			return prefix + "**"
-		}
-	}
-	return prefix + "*"
-}
-
 // explain says what would surprise somebody who goes on to work on the items and to read their results.
-func (c *backlogCheck) explain(items []*boardpb.Item) {
-	if len(items) == 0 {
+func (c *backlogCheck) explain(list *postList) {
+	if list.Len() == 0 {
 		return
 	}
-	pattern := patternOf(items)
+	pattern := list.keys.String()
 	if strings.Count(pattern, "/") > 1 || strings.HasSuffix(pattern, "**") {
 		c.a.console.Warn("note: the keys are nested, and * matches one level only; give work and results the pattern '%s'", pattern)
 	}
-	if space := c.schema.Find(items[0].Key); space.KeepDoneMs > 0 || space.KeepDone > 0 && len(items) > int(space.KeepDone) {
-		c.a.console.Warn("note: the namespace %s deletes older done items, whether or not their results were read; %s", space.Pattern, c.followAdvice(items))
+	if space := c.schema.Find(list.keys.first); space.KeepDoneMs > 0 || space.KeepDone > 0 && list.Len() > int(space.KeepDone) {
+		c.a.console.Warn("note: the namespace %s deletes older done items, whether or not their results were read; %s", space.Pattern, c.followAdvice(list))
 	}
 }
 
-func (c *backlogCheck) followAdvice(items []*boardpb.Item) string {
-	return c.a.console.Hint("to get each result as it finishes, run {results -b $board $pattern --follow -o jsonl}", c.board.Name(), patternOf(items))
+func (c *backlogCheck) followAdvice(list *postList) string {
+	return c.a.console.Hint("to get each result as it finishes, run {results -b $board $pattern --follow -o jsonl}", c.board.Name(), list.keys.String())
 }
 
 // room refuses a backlog that cannot fit, and warns of one that leaves little room for results.
-func (c *backlogCheck) room(fit client.Fit, items []*boardpb.Item) error {
+func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error {
 	if fit.Items == 0 {
 		return nil
 	}
-	// A done item has one more version and the earlier states of its lease, unless its namespace removes it.
 	growth := uint64(0)
-	for _, item := range items {
-		if space := c.schema.Find(item.Key); space.KeepDone == 0 && space.KeepDoneMs == 0 {
-			growth += 400 + uint64(len(item.Key))
-		}
+	for _, i := range unsent {
+		growth += uint64(list.growth[i])
 	}
 	wanted := fit.BoardBytes + fit.Bytes + growth
 	var sizes, advice string
@@ -162,7 +147,7 @@ func (c *backlogCheck) room(fit client.Fit, items []*boardpb.Item) error {
 		return nil
 	}
 	advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", c.board.Name()) +
-		"with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(items)
+		"with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(list)
 	if fit.OverBoard || fit.OverBudget {
 		refusal := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "the backlog does not fit, so nothing was posted: " + sizes, Hint: advice}
 		if fit.OverBudget {

@@ -1,12 +1,17 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -36,12 +41,20 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "take the ids or keys that each row needs from this `column`")
 	fs.StringVar(&f.read.AfterFrom, "after-from", "", "take the ids, keys or patterns that each row comes after from this `column`")
 	fs.StringVar(&f.read.AssigneeFrom, "for-from", "", "take the name that alone may claim each row from this `column`")
+	fs.Func("done-if", "leave out the rows with `column=value,value`, and let no other row wait for them", func(text string) error {
+		condition, err := backlogfile.ParseCondition(text)
+		f.read.DoneIf = append(f.read.DoneIf, condition)
+		return err
+	})
 	fs.StringVar((*string)(&f.read.Format), "format", "", "read the file as csv, tsv, json, jsonl, xlsx or lines (default: detected)")
 	fs.StringVar(&f.read.Encoding, "encoding", "", "read the file in this encoding, such as shift_jis (default: detected)")
 	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "take the column names from this line (default: detected)")
 	fs.Func("delimiter", "split columns at this `character`; tab means a tab, and none a single column (default: detected)", f.setDelimiter)
 	fs.StringVar((*string)(&f.read.Quoting), "quoting", "", "how to read quotes: standard if they enclose cells, none if they are text (default: detected)")
 	fs.StringVar(&f.read.Sheet, "sheet", "", "read the workbook's sheet of this `name` (default: the only one with data)")
+	fs.BoolVar(&f.read.FillMerged, "fill-merged", false, "give every cell of a workbook's merged range the range's value")
+	fs.BoolVar(&f.read.Links, "links", false, "add the address of each hyperlink in a workbook as the field COLUMN_link")
+	fs.BoolVar(&f.read.SkipHidden, "skip-hidden", false, "leave out a workbook's hidden or filtered rows and its hidden columns")
 	fs.StringVar(&f.read.RowsFrom, "rows-from", "", "take the rows from this `field` of a JSON object")
 	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
 	fs.BoolVar(&f.post.Afresh, "afresh", false, "start over instead of resuming, which posts purged items again")
@@ -75,13 +88,16 @@ func (f *fromFlags) place(line int) string {
 }
 
 func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) error {
+	if os.Getenv("GOGC") == "" {
+		posting, stop := context.WithCancel(ctx)
+		defer stop()
+		go limitGarbage(posting)
+	}
 	file, err := a.readBacklog(f)
 	if err != nil {
 		return err
 	}
-	for _, item := range file.Items {
-		applyFlags(order, item)
-	}
+	defer file.Close()
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
@@ -90,47 +106,79 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 	if err != nil {
 		return err
 	}
-	posted, err := a.postBacklog(ctx, check, file, f.post)
+	list := &postList{File: file, ctx: ctx, flags: order, isLeased: check.isLeased}
+	list.settleFlags()
+	posted, err := a.postBacklog(ctx, check, list, f.post)
 	if posted.Restored > 0 {
 		a.console.Warn("note: %s on the board had lost the input, and got it back", cli.CountOf(posted.Restored, "item"))
 	}
-	different := ""
+	different, differentKey := "", ""
 	if i := posted.FirstDifferent; posted.Different > 0 {
+		item, failed := file.Item(i)
+		differentKey, err = item.GetKey(), cmp.Or(err, failed)
 		different = fmt.Sprintf("%s: %s is on the board with another value, so the row was NOT posted (%s in all)",
-			f.place(file.Lines[i]), file.Items[i].Key, cli.CountOf(posted.Different, "such row"))
+			f.place(file.Line(i)), differentKey, cli.CountOf(posted.Different, "such row"))
 	}
 	if err != nil {
 		if different != "" {
 			a.console.WarnOfLoss("warning: %s", different)
 		}
 		if sent := posted.New + posted.Existing; sent > 0 {
-			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to post the rest", sent, len(file.Items))
+			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to post the rest", sent, file.Len())
 		}
 		item, named := errors.AsType[*client.ItemError](err)
 		err = cli.Refused(err)
 		if e, is := errors.AsType[*exitcode.Refused](err); is && named {
-			e.Result.Message = f.place(file.Lines[item.Index]) + ": " + e.Result.Message
+			e.Result.Message = f.place(file.Line(item.Index)) + ": " + e.Result.Message
 			e.Result.FailedOp = nil // a position in a batch means nothing to the user
 		}
 		return err
 	}
+	defer a.noteDoneOnlyInFile(ctx, b, list)
+	if list.Len() > 0 {
+		defer a.notePaused(ctx, list.keys.String(), list.all())
+	}
 	if f.post.DryRun {
-		return a.printBacklog(file)
+		return a.printBacklog(list)
 	}
 	view := render.View{Text: "posted " + cli.CountOf(posted.New, "item"),
-		Object: render.From(jsonform.Posted(len(file.Items), posted))}
+		Object: render.From(jsonform.Posted(file.Len()+file.Done.Len(), posted))}
 	if posted.Existing > 0 {
 		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
-		defer a.noteCancelled(ctx, b, file.Items)
+		defer a.noteCancelled(ctx, b, list.keys.String())
 	}
-	defer a.noteUnmatched(ctx, file.Items)
-	for _, item := range file.Items {
-		view.Names = append(view.Names, item.Key)
+	if done := file.Done.Len(); done > 0 {
+		view.Text += "; left out " + cli.CountOf(done, "done row")
+		view.Object.Add("done", done)
 	}
-	if err := a.console.Out.Print(view); err != nil || different == "" {
+	if len(list.patterns) > 0 {
+		defer a.noteUnmatched(ctx, list.keys.String(), list.all())
+	}
+	if a.console.Out.Form == render.FormName {
+		for _, item := range list.all() {
+			view.Names = append(view.Names, item.Key)
+		}
+	}
+	if err := cmp.Or(a.console.Out.Print(view), list.err); err != nil || different == "" {
 		return err
 	}
-	return &exitcode.Error{Status: exitcode.State, Msg: different, Hint: check.differentHint(file.Items[posted.FirstDifferent].Key)}
+	return &exitcode.Error{Status: exitcode.State, Msg: different, Hint: check.differentHint(differentKey)}
+}
+
+// limitGarbage lets the heap grow by a fifth plus 24 MiB between collections, where Go would let it double. The keys
+// of a long list have no pointers, so a collection costs little. Go takes only a percentage, which must follow the heap.
+func limitGarbage(ctx context.Context) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	for tick := time.Tick(100 * time.Millisecond); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+			metrics.Read(live)
+			debug.SetGCPercent(20 + int(100*24/max(8, live[0].Value.Uint64()>>20)))
+		}
+	}
 }
 
 func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
@@ -155,8 +203,17 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 	if f.path != userfile.Standard {
 		f.read.Name = f.path
 	}
+	var once sync.Once
+	f.read.NoDisk = func(cause error) {
+		once.Do(func() {
+			a.console.Warn("note: the rows stay in memory (%v); set TMPDIR to a folder with room for them", cause)
+		})
+	}
 	file, err = backlogfile.Read(in, f.read)
 	if fault, is := errors.AsType[*backlogfile.Error](err); is {
+		for _, note := range fault.Notes {
+			a.console.Warn("%s: %s", f.place(0), note)
+		}
 		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, f.place(fault.Line)+": "+fault.Msg, fault.Hint)
 	}
 	if err != nil {
@@ -169,64 +226,74 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 		}
 		warn("%s: %s", f.place(0), note)
 	}
-	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(len(file.Items), "row"), file.Format)
+	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(file.Len()+file.Done.Len(), "row"), file.Format)
 	return file, nil
 }
 
 // postBacklog checks the items against the board's settings and posts them.
-func (a *app) postBacklog(ctx context.Context, check *backlogCheck, file *backlogfile.File, opts client.PostAllOptions) (client.Posted, error) {
-	if err := check.items(file); err != nil {
+func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postList, opts client.PostAllOptions) (client.Posted, error) {
+	if err := check.items(list); err != nil {
 		return client.Posted{}, err
 	}
-	items, unsent := file.Items, file.Items
-	opts.Measured = func(fit client.Fit) error { return check.room(fit, unsent) }
-	opts.Check = func(rest []*boardpb.Item) error {
+	if err := check.dropEndedPatterns(ctx, list); err != nil {
+		return client.Posted{}, err
+	}
+	var unsent []int
+	opts.Measured = func(fit client.Fit) error { return check.room(fit, list, unsent) }
+	opts.CheckIndexes = func(rest []int) error {
 		unsent = rest
-		if sent := len(items) - len(unsent); sent > 0 {
+		if sent := list.Len() - len(unsent); sent > 0 {
 			a.console.Warn("an earlier run posted %s of this list; --afresh posts those again that were purged since", cli.CountOf(sent, "row"))
 		}
-		check.explain(items)
+		check.explain(list)
 		return nil
 	}
 	progress, began := a.console.NewProgressLine(), time.Now()
 	defer a.console.ShowProgress("")
 	opts.Progress = func(p client.Posted) {
 		sent := p.New + p.Existing
-		progress.Update("posting: %d of %d rows, %.0f a second", sent, len(items), float64(sent)/time.Since(began).Seconds())
+		progress.Update("posting: %d of %d rows, %.0f a second", sent, list.Len(), float64(sent)/time.Since(began).Seconds())
 	}
-	return check.board.PostAll(ctx, items, opts)
+	return check.board.PostFunc(ctx, list.Len(), list.item, opts)
 }
 
 // printBacklog shows the items of a dry run.
-func (a *app) printBacklog(file *backlogfile.File) error {
+func (a *app) printBacklog(list *postList) error {
 	columns := []string{"LINE", "KEY", "PRIORITY", "NEEDS", "VALUE"}
-	steered := slices.ContainsFunc(file.Items, isSteered)
-	if steered {
+	if list.steered {
 		columns = slices.Insert(columns, 4, "AFTER", "FOR")
 	}
 	out := a.newRowStream(columns...)
-	if err := out.begin(render.Obj("dry_run", true, "rows", len(file.Items)), "items"); err != nil {
+	summary := render.Obj("dry_run", true, "rows", list.Len()+list.Done.Len())
+	summary.AddSet("done", uint64(list.Done.Len()))
+	if err := out.begin(summary, "items"); err != nil {
 		return err
 	}
-	for i, item := range file.Items {
+	for i, item := range list.all() {
 		priority := uint64(5)
 		if item.Priority != nil {
 			priority = uint64(*item.Priority)
 		}
-		o := render.Obj("line", file.Lines[i], "key", item.Key, "priority", priority, "delay_ms", item.DelayMs, "needs", item.Needs,
+		o := render.Obj("line", list.Line(i), "key", item.Key, "priority", priority, "delay_ms", item.DelayMs, "needs", item.Needs,
 			"value", render.Raw(item.Value))
 		o.AddSet("after", item.After)
 		o.AddSet("for", item.Assignee)
-		cells := []string{strconv.Itoa(file.Lines[i]), item.Key, cli.Num(priority), strings.Join(item.Needs, ",")}
-		if steered {
+		cells := []string{strconv.Itoa(list.Line(i)), item.Key, cli.Num(priority), strings.Join(item.Needs, ",")}
+		if list.steered {
 			cells = append(cells, strings.Join(item.After, ","), item.Assignee)
 		}
 		if err := out.add(o, item.Key, append(cells, string(item.Value))...); err != nil {
 			return err
 		}
 	}
+	if list.err != nil {
+		return list.err
+	}
 	if err := out.end(); err != nil {
 		return err
+	}
+	if done := list.Done.Len(); done > 0 {
+		a.console.Warn("--done-if leaves out %s", cli.CountOf(done, "row"))
 	}
 	a.console.Warn("dry run: the checks passed, and nothing was posted")
 	return nil

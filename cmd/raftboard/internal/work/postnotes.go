@@ -2,6 +2,7 @@ package work
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"strings"
 
@@ -19,7 +20,7 @@ func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 
 // noteUnmatched names the patterns in the posted items' after that no item has matched. Such a pattern may be a
 // typing error, which would block its item for ever. A failed read only leaves the note out.
-func (a *app) noteUnmatched(ctx context.Context, items []*boardpb.Item) {
+func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2[int, *boardpb.Item]) {
 	b, err := a.remote.Board(ctx)
 	if err != nil || a.g.Quiet {
 		return
@@ -32,7 +33,7 @@ func (a *app) noteUnmatched(ctx context.Context, items []*boardpb.Item) {
 		}
 		if reads++; reads > maxUnmatchedReads {
 			a.console.Suggest("note: only the first $count patterns were checked for matches; {claims $pattern --free} shows what each item waits for",
-				len(asked), patternOf(items))
+				len(asked), pattern)
 			return
 		}
 		answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: item.Key, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE}}, client.ReadOptions{})
@@ -65,11 +66,37 @@ func unmatchedPatterns(l *boardpb.Lease) (unmatched []string) {
 }
 
 // noteCancelled is for somebody who posts a backlog again in order to undo a cancel.
-func (a *app) noteCancelled(ctx context.Context, b *client.Board, items []*boardpb.Item) {
-	pattern := patternOf(items)
+func (a *app) noteCancelled(ctx context.Context, b *client.Board, pattern string) {
 	queue, _, _ := b.Queue(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
 	if n := queue.GetCounts().GetCancelled(); n > 0 {
 		a.console.Suggest("note: {word $pattern} has $count, which a post does not bring back; this does: {retry-cancelled $pattern}",
 			pattern, cli.CountOf(n, "cancelled item"))
+	}
+}
+
+// notePaused names the pauses that keep posted items from starting. The pattern matches all the items.
+func (a *app) notePaused(ctx context.Context, pattern string, items iter.Seq2[int, *boardpb.Item]) {
+	b, err := a.remote.Board(ctx)
+	if err != nil || a.g.Quiet {
+		return
+	}
+	rules, _, _ := b.Rules(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
+	var paused []state.Pattern
+	for _, row := range rules.GetRules() {
+		if rule, why := state.ParsePattern(row.GetRule().GetPattern()); why == "" && row.GetRule().GetPaused() {
+			paused = append(paused, rule)
+		}
+	}
+	for _, item := range items {
+		paused = slices.DeleteFunc(paused, func(rule state.Pattern) bool {
+			holds := rule.Match(item.Key)
+			if holds {
+				a.console.Suggest("note: the queue {word $pattern} is paused, so its items do not start; to end that: {queue-resume $pattern}", rule.String())
+			}
+			return holds
+		})
+		if len(paused) == 0 {
+			return
+		}
 	}
 }

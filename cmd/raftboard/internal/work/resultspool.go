@@ -2,12 +2,11 @@ package work
 
 import (
 	"cmp"
-	"fmt"
-	"os"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/cmd/raftboard/internal/spool"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -16,11 +15,9 @@ const spoolMemory = 64 << 20
 
 // resultSpool keeps results for output that cannot begin before the last one has been read.
 type resultSpool struct {
-	memory int    // the most bytes that tail may hold
-	tail   []byte // what follows the file's content
-	file   *os.File
-	onDisk int64
-	index  []spooled
+	memory  int // the most bytes that stay in memory
+	records spool.Spool
+	index   []spooled
 }
 
 type spooled struct {
@@ -29,26 +26,14 @@ type spooled struct {
 	length    int
 }
 
-func (s *resultSpool) add(item *wirepb.ItemResult) (err error) {
-	start := len(s.tail)
-	if s.tail, err = (proto.MarshalOptions{}).MarshalAppend(s.tail, item); err != nil {
+func (s *resultSpool) add(item *wirepb.ItemResult) error {
+	record, err := proto.Marshal(item)
+	if err != nil {
 		return err
 	}
-	s.index = append(s.index, spooled{item.PostedPos, s.onDisk + int64(start), len(s.tail) - start})
-	if len(s.tail) <= s.memory {
-		return nil
-	}
-	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "raftboard-results-"); err != nil {
-			s.memory *= 2 // a container may have no folder to write to, and memory gives the same output
-			return nil
-		}
-		_ = os.Remove(s.file.Name()) // so that a kill leaves nothing behind; where this fails, close removes it
-	}
-	if _, err := s.file.Write(s.tail); err != nil {
-		return fmt.Errorf("keeping the results in a temporary file: %w; set TMPDIR to a folder with more room", err)
-	}
-	s.onDisk, s.tail = s.onDisk+int64(len(s.tail)), s.tail[:0]
+	s.index = append(s.index, spooled{item.PostedPos, s.records.Size(), len(record)})
+	s.records.Memory = s.memory
+	s.records.Append(record)
 	return nil
 }
 
@@ -60,17 +45,10 @@ func (s *resultSpool) sortByPosting() {
 }
 
 func (s *resultSpool) each(visit func(*wirepb.ItemResult) error) error {
-	var buffer []byte
 	for _, at := range s.index {
-		var record []byte
-		if at.offset >= s.onDisk {
-			record = s.tail[at.offset-s.onDisk:][:at.length]
-		} else {
-			buffer = slices.Grow(buffer[:0], at.length)
-			record = buffer[:at.length]
-			if _, err := s.file.ReadAt(record, at.offset); err != nil {
-				return err
-			}
+		record, err := s.records.Record(at.offset, at.offset+int64(at.length))
+		if err != nil {
+			return err
 		}
 		item := &wirepb.ItemResult{}
 		if err := proto.Unmarshal(record, item); err != nil {
@@ -83,9 +61,4 @@ func (s *resultSpool) each(visit func(*wirepb.ItemResult) error) error {
 	return nil
 }
 
-func (s *resultSpool) close() {
-	if s.file != nil {
-		_ = s.file.Close()
-		_ = os.Remove(s.file.Name())
-	}
-}
+func (s *resultSpool) close() { s.records.Close() }

@@ -12,12 +12,12 @@ import (
 
 func TestASpoolReturnsItsResultsInTheOrderOfPostingWhereverItKeptThem(t *testing.T) {
 	dir := t.TempDir()
-	for folder, onDisk := range map[string]bool{dir: true, filepath.Join(dir, "missing"): false} {
+	for _, folder := range []string{dir, filepath.Join(dir, "missing")} {
 		t.Setenv("TMPDIR", folder)
 		spool := &resultSpool{memory: 100}
 		var want, got []string
 		for i := range 50 {
-			item := &wirepb.ItemResult{Key: fmt.Sprint("claims/", i), Result: fmt.Append(nil, i*i), PostedPos: uint64(50 - i)}
+			item := &wirepb.ItemResult{Key: fmt.Sprint("claims/", i), Result: fmt.Appendf(nil, "%-4000d", i*i), PostedPos: uint64(50 - i)}
 			if err := spool.add(item); err != nil {
 				t.Fatal(err)
 			}
@@ -28,8 +28,8 @@ func TestASpoolReturnsItsResultsInTheOrderOfPostingWhereverItKeptThem(t *testing
 			got = append(got, item.Key+"="+string(item.Result))
 			return nil
 		})
-		if err != nil || !slices.Equal(got, want) || (spool.onDisk > 0) != onDisk {
-			t.Errorf("%s: %v, %d bytes on disk, %v", folder, got, spool.onDisk, err)
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: %.20q, %v", folder, got, err)
 		}
 		spool.close()
 	}

@@ -17,6 +17,7 @@ type rowStream struct {
 	member  string
 	objects []render.Object
 	rows    int
+	bytes   int // of the cells in table
 }
 
 func (a *app) newRowStream(columns ...string) *rowStream {
@@ -46,6 +47,7 @@ func (s *rowStream) write(text []byte) error {
 
 func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 	const alignedRows = 1000 // a table's columns are measured over this many rows at a time
+	const alignedBytes = 16 << 20
 	switch s.rows++; {
 	case s.isDocument() && s.out.Form == render.FormJSON:
 		var comma []byte
@@ -59,7 +61,10 @@ func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 	case s.out.Machine():
 		return s.out.Stream(o, name, nil, nil)
 	}
-	if s.table.Row(cells...); len(s.table.Rows) < alignedRows && !s.live {
+	for _, cell := range cells {
+		s.bytes += len(cell)
+	}
+	if s.table.Row(cells...); len(s.table.Rows) < alignedRows && s.bytes < alignedBytes && !s.live {
 		return nil
 	}
 	return s.flush()
@@ -67,7 +72,7 @@ func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 
 func (s *rowStream) flush() error {
 	rows := s.table.Rows
-	if s.table.Rows = nil; len(rows) == 0 {
+	if s.table.Rows, s.bytes = nil, 0; len(rows) == 0 {
 		return nil
 	}
 	return s.out.StreamRows(s.table.Columns, rows)

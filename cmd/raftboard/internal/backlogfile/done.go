@@ -1,0 +1,65 @@
+package backlogfile
+
+import (
+	"errors"
+	"slices"
+	"strings"
+)
+
+// Condition holds for a row whose cell in a column is one of some values.
+type Condition struct {
+	column string
+	values []string // folded like the names of columns; "*" stands for any text
+}
+
+// ParseCondition reads COLUMN=VALUE,VALUE.
+func ParseCondition(text string) (Condition, error) {
+	column, values, _ := strings.Cut(text, "=")
+	c := Condition{column: strings.TrimSpace(column)}
+	for value := range strings.SplitSeq(values, ",") {
+		c.values = append(c.values, foldValue(strings.TrimSpace(value)))
+	}
+	if c.column == "" || slices.Contains(c.values, "") || strings.HasSuffix(c.column, "!") || strings.HasPrefix(values, "=") {
+		return c, errors.New("name a column and its values, as in status=closed,done")
+	}
+	return c, nil
+}
+
+// foldValue is foldName that keeps a leading minus, because -1 is not 1.
+func foldValue(text string) string {
+	if rest, negative := strings.CutPrefix(text, "-"); negative {
+		return "-" + foldName(rest)
+	}
+	return foldName(text)
+}
+
+// doneTest applies one of Options.DoneIf.
+type doneTest struct {
+	cell    *column
+	values  []string
+	matched bool
+	others  []string // the first few cells that did not match
+}
+
+func (r *reader) isDone(cells []string) (done bool) {
+	const shown = 8
+	for _, test := range r.doneIf {
+		switch cell := test.cell.in(cells); {
+		case cell == "", cell == "NaN", cell == "NaT": // a data frame writes an empty cell so
+		case slices.Contains(test.values, "*"), slices.Contains(test.values, foldValue(cell)):
+			test.matched, done = true, true
+		case len(test.others) < shown && !slices.Contains(test.others, cell):
+			test.others = append(test.others, strings.Clone(cell))
+		}
+	}
+	return done
+}
+
+// noteUnmatchedConditions shows a typing error, which would make finished work run again.
+func (r *reader) noteUnmatchedConditions() {
+	for _, test := range r.doneIf {
+		if !test.matched && len(test.others) > 0 {
+			r.noteLoss("--done-if matches no row by the column %q, which has values such as %s", test.cell.name, quote(strings.Join(test.others, ", ")))
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package backlogfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"strings"
+
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
+)
+
+// The methods of this file move through JSON that may be larger than the window, and check what they pass.
+
+type place struct {
+	offset int64
+	line   int
+}
+
+// leadIn is where a parser can start in order to explain a fault: at the value before it.
+type leadIn struct {
+	place
+	bracket string // that opened the array or object around the value; "" in a sequence of documents
+}
+
+func (j *jsonRows) place() place { return place{j.text.at, j.line} }
+
+func (j *jsonRows) moveTo(p place) { j.text.at, j.text.loaded, j.line = p.offset, "", p.line }
+
+func (j *jsonRows) startsWith(text string) bool { return strings.HasPrefix(j.text.view(), text) }
+
+func (j *jsonRows) skip(n int) {
+	j.line += strings.Count(j.text.view()[:n], "\n")
+	j.text.skip(n)
+}
+
+// advance skips n bytes and the white space behind them.
+func (j *jsonRows) advance(n int) {
+	for n = skipSpace(j.text.view(), n); n > 0; n = skipSpace(j.text.view(), 0) {
+		j.skip(n)
+	}
+}
+
+// peekValue returns the next value unchecked, or its start if it does not fit in the window.
+func (j *jsonRows) peekValue() (value string, fits bool) {
+	view := j.text.view()
+	end := valueEnd(view, 0)
+	return view[:end], end < len(view) || j.text.seesEnd()
+}
+
+// takeValue checks the next value and moves behind it. If it has numbers that are not finite, j.finite holds its replacement.
+func (j *jsonRows) takeValue(lead leadIn) (value string, replaced bool, err error) {
+	value, fits := j.peekValue()
+	if !fits {
+		return "", false, j.syntaxError(lead)
+	}
+	j.finite, replaced = appendFinite(j.finite[:0], value)
+	if _, at, why := board.CheckJSON(j.finite); why != "" {
+		if !json.Valid(j.finite) {
+			return "", false, j.syntaxError(lead)
+		}
+		return "", false, errorAt(j.line+bytes.Count(j.finite[:at], []byte("\n")), jsonHint, "a board cannot store this JSON: %s", why)
+	}
+	j.skip(len(value))
+	return value, replaced, nil
+}
+
+// skipValue is takeValue for a value that may be a large array or object.
+func (j *jsonRows) skipValue(lead leadIn, depth int) (err error) {
+	const maxDepth = 32 // each level scans a whole window
+	if value, fits := j.peekValue(); fits || depth == maxDepth || value[0] != '[' && value[0] != '{' {
+		_, _, err = j.takeValue(lead)
+	} else {
+		_, err = j.eachPart(func(_ string, lead leadIn) error { return j.skipValue(lead, depth+1) })
+	}
+	return err
+}
+
+// eachPart moves through the array or object that comes next. It calls take at each of its values, which must move behind
+// that value. The names are those of part.parts.
+func (j *jsonRows) eachPart(take func(name string, lead leadIn) error) (last leadIn, err error) {
+	opening, closing := "[", "]"
+	if j.startsWith("{") {
+		opening, closing = "{", "}"
+	}
+	j.advance(1)
+	last = leadIn{j.place(), opening}
+	for i, more := 0, !j.startsWith(closing); more; i++ {
+		start, name := j.place(), strconv.Itoa(i)
+		if opening == "{" {
+			if name, _, err = j.takeValue(last); err != nil {
+				return last, err
+			}
+			if j.advance(0); name[0] != '"' || !j.startsWith(":") {
+				return last, j.syntaxError(last)
+			}
+			name = render.Raw(name).Text()
+			j.advance(1)
+		}
+		if err := take(name, last); err != nil {
+			return last, err
+		}
+		last.place = start
+		j.advance(0)
+		if more = j.startsWith(","); more {
+			j.advance(1)
+		} else if !j.startsWith(closing) {
+			return last, j.syntaxError(last)
+		}
+	}
+	j.skip(1)
+	return last, nil
+}
+
+// syntaxError explains why the window does not start with what it should. In a sequence it names the line
+// where the row starts, because a missing brace is only noticed in the next row.
+func (j *jsonRows) syntaxError(lead leadIn) error {
+	const cutOff = "the text is not valid JSON: it ends inside a value, so the file may be cut off"
+	inSequence := lead.bracket == ""
+	if j.text.at-lead.offset > 2*int64(j.limits.rowBytes) { // the value before is too large to parse again
+		if !j.text.more() {
+			return errorAt(j.line, damagedHint, cutOff)
+		} else if !inSequence {
+			return errorAt(j.line, jsonHint, "the text is not valid JSON near %s", quote(j.text.view()))
+		}
+		lead.place = j.place()
+	}
+	finite, _ := appendFinite([]byte(lead.bracket), j.text.slice(lead.offset, j.text.at))
+	start := 0
+	if inSequence {
+		start = len(finite)
+	}
+	finite, _ = appendFinite(finite, j.text.view())
+	text, above := string(finite), lead.line-1
+	if !j.text.seesEnd() && (startsJSON(text[start:], false) || inSequence && json.Valid(finite[start:])) {
+		return errorAt(j.line, "if the rows are an array inside this value, name its field with --rows-from; otherwise post a reference to the data",
+			"the JSON value takes more than %d bytes", j.limits.rowBytes)
+	}
+	err := json.Unmarshal(finite[start:], new(json.RawMessage))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		at := start + max(int(syntax.Offset)-1, 0)
+		if !inSequence {
+			start = at
+		}
+		if strings.HasPrefix(syntax.Error(), "unexpected end") {
+			return errorAt(above+lineAt(text, start), damagedHint, cutOff)
+		}
+		if what, fix, line := userfile.Mistake(text, at); what != "" && (!inSequence || line == lineAt(text, start)) {
+			return errorAt(above+line, fix, "the text is not valid JSON: it has %s", what)
+		}
+	}
+	return errorAt(above+lineAt(text, start), jsonHint, "the text is not valid JSON: %v", err)
+}

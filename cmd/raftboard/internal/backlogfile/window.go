@@ -1,0 +1,80 @@
+package backlogfile
+
+import (
+	"io"
+	"iter"
+	"strings"
+
+	"raftboard/cmd/raftboard/internal/spool"
+)
+
+// window reads a text that may be too large for memory. A copy of a window keeps its own position.
+type window struct {
+	r       *reader
+	source  *spool.Spool
+	at, end int64  // what is left of the text
+	loaded  string // the start of that
+}
+
+func (r *reader) windowOn(source *spool.Spool) window {
+	return window{r: r, source: source, end: source.Size()}
+}
+
+func (w *window) more() bool { return w.at < w.end }
+
+// view returns as much of what is left as a row may take. A part of it must be copied if it is to be kept.
+func (w *window) view() string {
+	reach := int64(w.r.limits.rowBytes)
+	n := min(w.end-w.at, reach)
+	if int64(len(w.loaded)) < n {
+		w.loaded = "" // frees it for the next one
+		w.loaded = w.slice(w.at, w.at+reach*3/2)
+	}
+	return w.loaded[:n]
+}
+
+// seesEnd tells whether the view is all that is left.
+func (w *window) seesEnd() bool { return w.end-w.at <= int64(w.r.limits.rowBytes) }
+
+func (w *window) skip(n int) { w.at, w.loaded = w.at+int64(n), w.loaded[min(n, len(w.loaded)):] }
+
+// slice reads the text between two offsets. If the disk fails, it gives spaces, and Read returns that failure.
+func (w *window) slice(from, to int64) string {
+	var text strings.Builder
+	n := min(to, w.end) - from
+	text.Grow(int(n))
+	if copied, err := io.CopyN(&text, io.NewSectionReader(w.source, from, n), n); err != nil {
+		w.r.diskErr = err
+		text.WriteString(strings.Repeat(" ", int(n-copied)))
+	}
+	return text.String()
+}
+
+// tail returns the last few bytes.
+func (w *window) tail() string { return w.slice(max(w.at, w.end-4096), w.end) }
+
+// trimEnd drops the characters at the end for which drop is true.
+func (w *window) trimEnd(drop func(rune) bool) {
+	for dropped := 1; dropped > 0; w.end -= int64(dropped) {
+		tail := w.tail()
+		dropped = len(tail) - len(strings.TrimRightFunc(tail, drop))
+	}
+}
+
+// lines yields each line without its line break, and false with the start of one that is longer than a row may be.
+func (w window) lines() iter.Seq2[string, bool] {
+	return func(yield func(string, bool) bool) {
+		for w.more() {
+			line, _, ended := strings.Cut(w.view(), "\n")
+			if !yield(line, ended || w.seesEnd()) {
+				return
+			}
+			w.skip(len(line) + 1)
+		}
+	}
+}
+
+func (r *reader) rowTooLong(line int) error {
+	return errorAt(line, "put each row on a line of its own, and post a reference to data that is too large for an item",
+		"the row takes more than %d bytes", r.limits.rowBytes)
+}

@@ -1,0 +1,161 @@
+package backlogfile
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+
+	"raftboard/cmd/raftboard/render"
+)
+
+// area is a range of cells, with its ends. Lines count from 1 and columns from 0.
+type area struct {
+	top, bottom, left, right int
+	text                     string // the value of a merged range, or the address of a link
+}
+
+// areaOf reads B2 or B2:C4. Anything else covers no line.
+func areaOf(reference string) area {
+	first, last, _ := strings.Cut(reference, ":")
+	left, top, err := excelize.CellNameToCoordinates(first)
+	right, bottom, lastErr := excelize.CellNameToCoordinates(cmp.Or(last, first))
+	if err != nil || lastErr != nil {
+		return area{}
+	}
+	return area{top: min(top, bottom), bottom: max(top, bottom), left: min(left, right) - 1, right: max(left, right) - 1}
+}
+
+// areas finds the area that covers a cell while the rows are read from the top.
+type areas struct {
+	waiting []area
+	latest  []*area // in each column
+}
+
+func (a *areas) add(one area) { a.waiting = append(a.waiting, one) }
+
+func (a *areas) begin(columns int) {
+	slices.SortStableFunc(a.waiting, func(x, y area) int { return x.top - y.top })
+	a.latest = make([]*area, columns)
+}
+
+func (a *areas) enter(line int) {
+	for ; len(a.waiting) > 0 && a.waiting[0].top <= line; a.waiting = a.waiting[1:] {
+		next := a.waiting[0]
+		for i := next.left; i <= next.right && i < len(a.latest); i++ {
+			a.latest[i] = &next
+		}
+	}
+}
+
+// at returns the area that covers a cell of the line that was entered last, or nil.
+func (a *areas) at(line, column int) *area {
+	if found := a.latest[column]; found != nil && line <= found.bottom {
+		return found
+	}
+	return nil
+}
+
+// sheetLayout applies merges, links and hiding to the rows of a sheet. Unless an option says otherwise it changes
+// no value and no key, because posting a file again must find the items that it made before.
+type sheetLayout struct {
+	*sheetSurvey
+	r          *reader
+	header     []string
+	headerLine int
+	steers     []bool // a flag reads the column, and the key does not
+	linkNames  map[int]string
+	hidden     tally
+}
+
+func (s *sheetLayout) begin(line int, header []string) {
+	s.header, s.headerLine, s.steers, s.linkNames = header, line, make([]bool, len(header)), map[int]string{}
+	for _, c := range slices.Concat(s.r.columns, s.r.keyColumns) {
+		if c != nil && c.position >= 0 {
+			s.steers[c.position] = c != s.r.id && !slices.Contains(s.r.keyColumns, c)
+		}
+	}
+	s.links.begin(len(header))
+	s.merges.begin(len(header))
+	s.merges.enter(line)
+	for i := range header {
+		if merge := s.merges.at(line, i); merge != nil && merge.left == i {
+			s.found[mergedHeader].add(line, i)
+		}
+	}
+}
+
+// enter must see every row below the header, because a merged range may start in one that is skipped.
+func (s *sheetLayout) enter(line int, cells []string) {
+	s.links.enter(line)
+	s.merges.enter(line)
+	for i, cell := range cells[:min(len(cells), len(s.header))] {
+		if merge := s.merges.at(line, i); merge != nil && merge.top == line && merge.left == i {
+			merge.text = strings.Clone(cell)
+		}
+	}
+}
+
+func (s *sheetLayout) skipsRow(line int) bool {
+	if s.hiddenRows[line] {
+		s.hidden.add(line)
+	}
+	return s.hiddenRows[line] && s.r.opts.SkipHidden
+}
+
+// fillMerged returns the cells of a row's value, and those that the flags read.
+func (s *sheetLayout) fillMerged(line int, cells []string) (stored, seen []string) {
+	stored = append(cells, make([]string, max(0, len(s.header)-len(cells)))...)
+	seen = slices.Clone(stored)
+	for i := range s.header {
+		switch merge := s.merges.at(line, i); {
+		case merge == nil, merge.top <= s.headerLine, merge.text == stored[i]:
+		case s.r.opts.FillMerged:
+			stored[i], seen[i] = merge.text, merge.text
+		case s.steers[i] && s.steers[merge.left]: // a heading that spans the table is no priority
+			seen[i] = merge.text
+			s.found[mergedSteering].add(line, i)
+		default:
+			s.found[mergedCell].add(line, i)
+		}
+	}
+	return stored, seen
+}
+
+func (s *sheetLayout) skipsCell(line, column int, cell string) bool {
+	switch {
+	case !s.hiddenColumns[column], cell == "":
+	case s.r.opts.SkipHidden:
+		s.found[skippedColumn].add(line, column)
+	default:
+		s.found[hiddenColumn].add(line, column)
+	}
+	return s.hiddenColumns[column] && s.r.opts.SkipHidden
+}
+
+// appendLink appends the member for a cell's hyperlink to a row's value, if the options ask for it.
+func (s *sheetLayout) appendLink(value []byte, line, column int, cell string) []byte {
+	switch link := s.links.at(line, column); {
+	case link == nil, link.text == "":
+	case s.r.opts.Links:
+		value = append(render.AppendString(value, s.linkName(column)), ':')
+		return append(render.AppendString(value, link.text), ',')
+	case link.text != cell && link.text != cell+"/" && link.text != "mailto:"+cell:
+		s.found[linked].add(line, column)
+	}
+	return value
+}
+
+// linkName ends with _link, so it differs from the numbered names that memberNames makes.
+func (s *sheetLayout) linkName(column int) string {
+	if s.linkNames[column] == "" {
+		name := cmp.Or(s.header[column], fmt.Sprint("column_", column+1))
+		for slices.Contains(s.header, name+"_link") || slices.Index(s.header, name) >= 0 && slices.Index(s.header, name) != column {
+			name = fmt.Sprint(name, "_", column+1)
+		}
+		s.linkNames[column] = name + "_link"
+	}
+	return s.linkNames[column]
+}

@@ -1,0 +1,232 @@
+package backlogfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// bookSurvey has what the sheets of a workbook share.
+type bookSurvey struct {
+	*archive
+	sheetParts map[string]string // by the sheet's name
+	stale      bool              // a spreadsheet program would not trust the results of the formulas
+	texts      []textFacts
+	styleSheet styleSheet
+	styles     []cellStyle
+}
+
+func surveyBook(a *archive) (*bookSurvey, error) {
+	b := &bookSurvey{archive: a, sheetParts: map[string]string{}}
+	relations, err := a.relations(a.main)
+	visit := func(e element) error {
+		switch e.Name.Local {
+		case "sheet":
+			b.sheetParts[e.attribute("name")] = partName(a.main, relations[e.attribute("id")].target)
+		case "calcPr":
+			completed := e.attribute("calcCompleted")
+			b.stale = isTrue(e.attribute("fullCalcOnLoad")) || e.attribute("calcMode") == "manual" || completed != "" && !isTrue(completed)
+		case "styleSheet":
+			return e.decode(&b.styleSheet)
+		case "si":
+			var text richText
+			err := e.decode(&text)
+			b.texts = append(b.texts, text.facts())
+			return err
+		}
+		return nil
+	}
+	err = errors.Join(err, a.eachElement(a.main, visit), a.eachElement("xl/sharedstrings.xml", visit))
+	unbounded := *a // years of copying between workbooks leave very many styles
+	unbounded.elementBytes = a.unpacked
+	err = errors.Join(err, unbounded.eachElement("xl/styles.xml", visit))
+	b.styles = b.styleSheet.cellStyles()
+	return b, err
+}
+
+// sheetSurvey is what a pass over a sheet finds before the library builds any of its rows.
+type sheetSurvey struct {
+	book          *bookSurvey
+	relations     map[string]relation
+	stale         bool
+	bytes         int64 // of all cells; many can share one long text
+	longLine      int   // the first row that takes more than a row may, or 0
+	hiddenRows    map[int]bool
+	hiddenColumns []bool
+	merges, links areas
+	found         [differenceCount]cellTally
+
+	line, column int // of the last cell; columns count from 0
+	lineBytes    int64
+	rule         area // of the conditional format that is being read
+}
+
+func (b *bookSurvey) surveySheet(name string) (s *sheetSurvey, err error) {
+	part := b.sheetParts[name]
+	s = &sheetSurvey{book: b, stale: b.stale, hiddenRows: map[int]bool{}, hiddenColumns: make([]bool, maxColumns)}
+	if s.relations, err = b.relations(part); err != nil {
+		return nil, err
+	}
+	if err := b.eachElement(part, s.visit); err != nil {
+		return nil, err
+	}
+	if !s.stale {
+		s.found[staleResult] = cellTally{}
+	}
+	for _, related := range s.relations {
+		if related.kind == "comments" || related.kind == "drawing" { // a threaded comment is stored as a plain one too
+			// These parts hold no cell, so a fault in one costs only its note.
+			_ = b.eachElement(partName(part, related.target), s.visitAttachment)
+		}
+	}
+	return s, nil
+}
+
+func (s *sheetSurvey) visitAttachment(e element) error {
+	switch e.Name.Local {
+	case "comment":
+		at := areaOf(e.attribute("ref"))
+		s.found[commented].add(at.top, at.left)
+	case "twoCellAnchor", "oneCellAnchor", "absoluteAnchor":
+		var anchor struct {
+			Row    int `xml:"from>row"`
+			Column int `xml:"from>col"`
+		}
+		err := e.decode(&anchor)
+		s.found[drawn].add(anchor.Row+1, anchor.Column)
+		return err
+	}
+	return nil
+}
+
+func (s *sheetSurvey) visit(e element) error {
+	number := func(name string) int {
+		n, _ := strconv.Atoi(e.attribute(name))
+		return n
+	}
+	isHidden := func(size string) bool {
+		n, err := strconv.ParseFloat(e.attribute(size), 64)
+		return isTrue(e.attribute("hidden")) || err == nil && n == 0
+	}
+	switch e.Name.Local {
+	case "c":
+		return s.visitCell(e, elementAt(s.book.styles, number("s")))
+	case "row":
+		if line := number("r"); line != 0 && line <= s.line { // the library joins it to the row before
+			s.found[misplaced].add(line, 0)
+		} else {
+			s.line, s.lineBytes = max(line, s.line+1), 0
+		}
+		if s.column = -1; isHidden("ht") {
+			s.hiddenRows[s.line] = true
+		}
+	case "col":
+		for i, last, hidden := max(number("min"), 1), min(number("max"), maxColumns), isHidden("width"); hidden && i <= last; i++ {
+			s.hiddenColumns[i-1] = true
+		}
+	case "sheetCalcPr":
+		s.stale = s.stale || isTrue(e.attribute("fullCalcOnLoad"))
+	case "mergeCell":
+		s.merges.add(areaOf(e.attribute("ref")))
+	case "hyperlink":
+		link := areaOf(e.attribute("ref"))
+		if link.text = s.relations[e.attribute("id")].target; e.attribute("location") != "" {
+			link.text += "#" + e.attribute("location")
+		}
+		s.links.add(link)
+	case "conditionalFormatting":
+		first, _, _ := strings.Cut(e.attribute("sqref"), " ")
+		s.rule = areaOf(first)
+	case "cfRule":
+		if style := elementAt(s.book.styleSheet.Conditional, number("dxfId")); e.attribute("dxfId") != "" && (style.Format != nil || style.Font.differences() != 0) {
+			s.found[conditionalFormat].add(s.rule.top, s.rule.left)
+		}
+	}
+	return nil
+}
+
+// volatileFormula is a constant: it matches a formula whose result changes although its workbook does not.
+var volatileFormula = regexp.MustCompile(`(?i)\b(NOW|TODAY|RAND|RANDBETWEEN|RANDARRAY)\(|\[\d+\][^!"]*!`)
+
+// literalLink is a constant: it matches a HYPERLINK formula whose address is written out, and captures that.
+var literalLink = regexp.MustCompile(`(?i)^\s*=?HYPERLINK\(\s*"([^"]*)"\s*[,)]`)
+
+// escapedCharacter is a constant: it matches an escape, which the library does not decode in a formula's result.
+var escapedCharacter = regexp.MustCompile(`_x[[:xdigit:]]{4}_`)
+
+func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
+	var cell struct {
+		Formula *string   `xml:"f"`
+		Values  []string  `xml:"v"`
+		Inline  *richText `xml:"is"`
+	}
+	if err := e.decode(&cell); err != nil {
+		return err
+	}
+	previous := s.column
+	s.column++
+	if column, _, err := excelize.CellNameToCoordinates(e.attribute("r")); err == nil {
+		s.column = column - 1
+	}
+	kind, value := e.attribute("t"), elementAt(cell.Values, len(cell.Values)-1)
+	text := textFacts{bytes: uint32(len(value))}
+	if kind == "s" && value != "" {
+		i, _ := strconv.Atoi(strings.TrimSpace(value))
+		if i < 0 || i >= len(s.book.texts) { // the library would read an empty cell
+			return fmt.Errorf("a cell in row %d refers to a text that the workbook does not have", s.line)
+		}
+		text = s.book.texts[i]
+	} else if cell.Inline != nil {
+		text = cell.Inline.facts()
+	}
+	s.bytes, s.lineBytes = s.bytes+int64(text.bytes), s.lineBytes+int64(text.bytes)
+	if s.lineBytes > s.book.elementBytes && s.longLine == 0 {
+		s.longLine = s.line
+	}
+	found := text.found
+	if text.bytes > 0 {
+		found |= style.font | style.ofValue(kind, value)
+		found.setIf(misplaced, s.column <= previous)
+	}
+	if cell.Formula != nil { // an empty text is a result, but an empty number is not
+		found |= s.visitFormula(*cell.Formula, text.bytes > 0 || kind == "str" && len(cell.Values) > 0)
+	}
+	for d := range s.found {
+		if found&(1<<d) != 0 {
+			s.found[d].add(s.line, s.column)
+		}
+	}
+	return nil
+}
+
+func (s *sheetSurvey) visitFormula(formula string, hasResult bool) (found differences) {
+	found.setIf(uncomputed, !hasResult)
+	found.setIf(staleResult, hasResult) // only the end of the sheet shows whether this counts
+	found.setIf(volatileResult, hasResult && volatileFormula.MatchString(formula))
+	if link := literalLink.FindStringSubmatch(formula); link != nil {
+		s.links.add(area{top: s.line, bottom: s.line, left: s.column, right: s.column, text: link[1]})
+	} else {
+		found.setIf(linkFormula, strings.Contains(strings.ToUpper(formula), "HYPERLINK("))
+	}
+	return found
+}
+
+// ofValue takes the type and the content of a cell as the sheet stores them.
+func (s cellStyle) ofValue(kind, value string) (found differences) {
+	switch kind {
+	case "e":
+		found.setIf(errorValue, true)
+	case "s", "str", "inlineStr":
+		found.setIf(numberFormat, s.changesText)
+		found.setIf(escapedText, escapedCharacter.MatchString(value))
+	case "", "n":
+		if n, err := strconv.ParseFloat(value, 64); err == nil {
+			return s.ofNumber(n)
+		}
+	}
+	return found
+}
