@@ -26,7 +26,7 @@ import (
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
 
 // foreignFlags are those of Claude Code, Codex and Git that texts name.
-var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|git diff [^|]*`)
+var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|git rm --cached`)
 
 // flagNames are those of every command, with dashes.
 func flagNames(root *cobra.Command) map[string]bool {
@@ -48,7 +48,7 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)
 		}
 		for _, file := range files {
-			if strings.HasSuffix(file, "_test.go") {
+			if strings.HasSuffix(file, "_test.go") || filepath.Base(filepath.Dir(file)) == "gitrepo" { // its flags are those of Git
 				continue
 			}
 			src, err := os.ReadFile(file)
