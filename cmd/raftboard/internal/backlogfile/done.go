@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // Condition holds for a row whose cell in a column is one of some values.
@@ -25,8 +27,9 @@ func ParseCondition(text string) (Condition, error) {
 	return c, nil
 }
 
-// foldValue is foldName that keeps a leading minus, because -1 is not 1.
+// foldValue is foldName that also ignores full-width forms and a final period. It keeps a leading minus, because -1 is not 1.
 func foldValue(text string) string {
+	text = strings.TrimSuffix(norm.NFKC.String(text), ".")
 	if rest, negative := strings.CutPrefix(text, "-"); negative {
 		return "-" + foldName(rest)
 	}

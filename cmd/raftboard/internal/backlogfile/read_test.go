@@ -365,3 +365,16 @@ func FuzzCells(f *testing.F) {
 		}
 	})
 }
+
+func TestARowIsDoneHoweverItsStatusWasTyped(t *testing.T) {
+	done, err := ParseCondition("Status = done, wont fix,1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for cell, want := range map[string]int{" DONE ": 1, "Done.": 1, "ｄｏｎｅ": 1, "wont_fix": 1, "1": 1, "-1": 0, "not done": 0, "": 0} {
+		f, err := example{text: "id,status\na," + cell + "\n", opts: Options{DoneIf: []Condition{done}}}.read(t)
+		if err != nil || f.Done.Len() != want || f.Len() != 1-want {
+			t.Errorf("%q: %s", cell, describe(f, err))
+		}
+	}
+}
