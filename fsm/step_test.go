@@ -17,6 +17,9 @@ type rig struct {
 	fsm   *FSM
 	index uint64
 	now   int64
+
+	wallShift   int64  // added to wall time
+	beforeEntry func() // may be nil
 }
 
 func newRig(t testing.TB) *rig {
@@ -32,11 +35,14 @@ func worker(name string) *boardpb.Actor {
 
 func (r *rig) entry(cs ...*boardpb.Command) *raft.Log {
 	r.t.Helper()
+	if r.beforeEntry != nil {
+		r.beforeEntry()
+	}
 	r.index++
 	for i, c := range cs {
 		c.Entropy = r.index*1000 + uint64(i)
 	}
-	data, err := proto.Marshal(&boardpb.Batch{Format: Format, Stamp: &boardpb.Stamp{TMs: r.now, WallMs: 1_700_000_000_000 + r.now, Term: 1}, Commands: cs})
+	data, err := proto.Marshal(&boardpb.Batch{Format: Format, Stamp: &boardpb.Stamp{TMs: r.now, WallMs: 1_700_000_000_000 + r.now + r.wallShift, Term: 1}, Commands: cs})
 	if err != nil {
 		r.t.Fatal(err)
 	}

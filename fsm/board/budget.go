@@ -2,6 +2,7 @@ package board
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
@@ -37,8 +38,10 @@ func builtFits(s *state.State, c *boardpb.Command, name string, memory uint64) *
 	if c.GetBoardFork() != nil {
 		return boardFits(s, memory)
 	}
-	if total := s.MemoryBeside(name) + memory; c.GetBoardRestore() != nil && s.AtLevel(state.Level3) && total > s.MemoryCeiling() {
-		return overBudget(s.Cluster(), "", total)
+	if c.GetBoardRestore() != nil {
+		if over, is := errors.AsType[*state.BudgetError](s.PreparedRestoreFits(name)); is {
+			return overBudget(s.Cluster(), "", over.Memory)
+		}
 	}
 	return nil
 }

@@ -153,7 +153,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	if item.Priority == nil && item.DelayMs == 0 && len(item.Needs) == 0 && expectedDependents == 0 && !isSteered(item) {
 		return r
 	}
-	if need := state.NeedsBytes(item.Needs) + state.NeedsBytes(item.After); need > 0 && !x.MakeRoom(item.Key, need) {
+	if need := state.NeedsBytes(item.Needs) + state.NeedsBytes(item.After); need > 0 && !makeRoom(x, item.Key, need) {
 		return fullBoard(x, item.Key, need)
 	}
 	l := state.CloneLease(x.Lease(item.Key))

@@ -251,7 +251,8 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	fits := x.MakeRoom(w.key, need) || w.always && inReserve(x, need)
 	// A full board takes a write that does not grow it: the version it replaces goes, unless an item names it.
 	replaces := !fits && !w.append && cur.Live() && noLarger(e, cur.Newest()) && !x.Key(w.key).HasAppended() && !staysNamed(x, w, cur.Newest())
-	if !fits && !replaces {
+	// A producer may share its loop with a worker, so a new item must name the lease that it is posted under.
+	if !fits && !replaces && (posts && !namesHeldItem(x) || !inHolderReserve(x, need)) {
 		return fullBoard(x, w.key, need)
 	}
 	if w.forClaim != nil {

@@ -200,7 +200,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	if loop.GetHolds() >= state.MaxLeases {
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LEASES, Key: key, Got: uint64(loop.GetHolds()), Limit: state.MaxLeases}
 	}
-	if old == nil && !x.MakeRoom(key, state.LeaseBytes) {
+	if old == nil && !makeRoom(x, key, state.LeaseBytes) {
 		return fullBoard(x, key, state.LeaseBytes)
 	}
 	var next *boardpb.Lease

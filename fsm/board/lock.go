@@ -86,7 +86,7 @@ func PassLock(x *state.Txn, key string) (generation uint64, r *boardpb.Result) {
 	next := &boardpb.Lease{Key: key, State: free, Generation: x.FirstGeneration(key)}
 	if l := x.Lease(key); l != nil {
 		next = state.CloneLease(l)
-	} else if !x.MakeRoom(key, state.LeaseBytes) {
+	} else if !makeRoom(x, key, state.LeaseBytes) {
 		return 0, fullBoard(x, key, state.LeaseBytes)
 	}
 	next.Generation = x.NextGeneration(key, next.Generation)
@@ -112,7 +112,7 @@ func FitsBoard(x *state.Txn, key string, change int, data []byte) *boardpb.Resul
 
 // RoomFor refuses what the board has no room for.
 func RoomFor(x *state.Txn, key string, need uint64) *boardpb.Result {
-	if x.MakeRoom(key, need) {
+	if makeRoom(x, key, need) {
 		return nil
 	}
 	return fullBoard(x, key, need)

@@ -1,7 +1,6 @@
 package board
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
@@ -12,7 +11,10 @@ import (
 
 // constant: the operations of a restore.
 var (
-	restorePartOp  = newOp(operation[*boardpb.RestorePart]{role: operators, check: checkPart, manage: RestorePart})
+	restorePartOp = newOp(operation[*boardpb.RestorePart]{role: operators, check: checkPart, manage: RestorePart,
+		usesLevel4: func(o *boardpb.RestorePart) bool {
+			return len(o.GetDataSha256()) > 0 || o.GetStoredBytes() > 0 || o.GetBookkeepingBytes() > 0
+		}})
 	boardRestoreOp = newOp(operation[*boardpb.BoardRestore]{role: operators, flags: recallsAll, recall: recallNewBoard, manage: BoardRestore, build: buildRestored,
 		jobName: func(o *boardpb.BoardRestore) string { return "the restore of board " + o.Name },
 		check: func(o *boardpb.BoardRestore) *boardpb.Result {
@@ -26,7 +28,7 @@ func RestorePart(s *state.State, c *boardpb.Command, o *boardpb.RestorePart) *bo
 	x := s.BeginTxn(state.ClusterBoard, c)
 	last := x.Part()
 	switch {
-	case last != nil && o.Restore == last.Restore && o.Part == last.Part && bytes.Equal(o.Data, last.Data):
+	case x.RepeatsPart(o):
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 	case o.Part == 1:
 		if last != nil {
@@ -38,16 +40,19 @@ func RestorePart(s *state.State, c *boardpb.Command, o *boardpb.RestorePart) *bo
 		return notThatFar(o.Restore, last)
 	}
 	total := last.GetTotal() + uint64(len(o.Data))
-	if memory := s.MemoryUsed() + uint64(len(o.Data)); s.AtLevel(state.Level3) && memory > s.MemoryCeiling() {
-		dropParts(s, c)
-		return overBudget(s.Cluster(), "", memory)
-	}
 	if !s.AtLevel(state.Level3) && total > state.MaxRestoreBytes {
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "restore", Got: total, Limit: state.MaxRestoreBytes,
 			Message: fmt.Sprintf("a board of %d bytes or more, the limit of one restore is %d", total, state.MaxRestoreBytes),
 			Hint:    "compact the board before it is saved"}
 	}
-	x.PutPart(&boardpb.RestorePart{Restore: o.Restore, Part: o.Part, Data: o.Data, Total: total, TMs: s.T()})
+	if err := x.AddPart(o); err != nil {
+		dropParts(s, c)
+		if over, is := errors.AsType[*state.BudgetError](err); is {
+			return overBudget(s.Cluster(), "", over.Memory)
+		}
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "data",
+			Message: fmt.Sprintf("restore %s is not a saved board: %v", o.Restore, err), Hint: "begin the restore again, from a file that is whole"}
+	}
 	x.Commit()
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
@@ -136,7 +141,14 @@ func endAll(x *state.Txn) {
 	}
 	for _, key := range waiting {
 		next := state.CloneLease(x.Lease(key))
-		next.FreeTMs, next.Rev = restoredDelay(x, next), x.Rev()
+		switch {
+		case !x.AtLevel(state.Level4):
+			next.FreeTMs, next.Rev = restoredDelay(x, next), x.Rev()
+		case next.FreeTMs > x.T(): // it is in this cluster's board time already
+			continue
+		default:
+			next.FreeTMs = 0 // like any end of a delay, this makes no new state
+		}
 		x.PutLease(next)
 	}
 	for _, id := range loops {
@@ -147,7 +159,7 @@ func endAll(x *state.Txn) {
 }
 
 // restoredDelay is when the delay that an item was posted or edited with ends in this cluster's board time, or 0.
-// Only wall time connects the two clusters. The pause after a failed attempt is over.
+// Only wall time connects the two clusters. The pause after a failed attempt is over. This is the rule below feature level 4.
 func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
 	posted := inputOf(x, l)
 	if l.DelayMs == 0 || l.Attempts > 0 && !x.AtLevel(state.Level3) || posted == nil {

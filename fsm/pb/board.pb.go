@@ -3866,14 +3866,18 @@ func (x *BoardClose) GetName() string {
 // RestorePart brings a piece of a board that is to be restored. The pieces of one restore are
 // 1, 2, 3 …; the first drops whatever an earlier restore brought. It is also the record of it.
 type RestorePart struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Restore       string                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"` // made by who restores
-	Part          uint64                 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
-	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`           // of a stream of records, each behind its length (uvarint)
-	Total         uint64                 `protobuf:"varint,4,opt,name=total,proto3" json:"total,omitempty"`        // in the record: bytes of this part and those before it
-	TMs           int64                  `protobuf:"varint,5,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"` // in the record
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Restore string                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"` // made by who restores
+	Part    uint64                 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
+	Data    []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`           // of a stream of records, each behind its length (uvarint)
+	Total   uint64                 `protobuf:"varint,4,opt,name=total,proto3" json:"total,omitempty"`        // in the record: bytes of this part and those before it
+	TMs     int64                  `protobuf:"varint,5,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"` // in the record
+	// In the record, from feature level 4 on. There data has a compact form.
+	DataSha256       []byte `protobuf:"bytes,6,opt,name=data_sha256,json=dataSha256,proto3" json:"data_sha256,omitempty"`                    // of the data as it came
+	StoredBytes      uint64 `protobuf:"varint,7,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`                // what this part and those before it count against the memory budget
+	BookkeepingBytes uint64 `protobuf:"varint,8,opt,name=bookkeeping_bytes,json=bookkeepingBytes,proto3" json:"bookkeeping_bytes,omitempty"` // how many of those belong to leases, loops, events and the like
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *RestorePart) Reset() {
@@ -3937,6 +3941,27 @@ func (x *RestorePart) GetTotal() uint64 {
 func (x *RestorePart) GetTMs() int64 {
 	if x != nil {
 		return x.TMs
+	}
+	return 0
+}
+
+func (x *RestorePart) GetDataSha256() []byte {
+	if x != nil {
+		return x.DataSha256
+	}
+	return nil
+}
+
+func (x *RestorePart) GetStoredBytes() uint64 {
+	if x != nil {
+		return x.StoredBytes
+	}
+	return 0
+}
+
+func (x *RestorePart) GetBookkeepingBytes() uint64 {
+	if x != nil {
+		return x.BookkeepingBytes
 	}
 	return 0
 }
@@ -15194,13 +15219,17 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06at_rev\x18\x03 \x01(\x04R\x05atRev\" \n" +
 	"\n" +
 	"BoardClose\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"x\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xe9\x01\n" +
 	"\vRestorePart\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x14\n" +
 	"\x05total\x18\x04 \x01(\x04R\x05total\x12\x11\n" +
-	"\x04t_ms\x18\x05 \x01(\x03R\x03tMs\"\x98\x01\n" +
+	"\x04t_ms\x18\x05 \x01(\x03R\x03tMs\x12\x1f\n" +
+	"\vdata_sha256\x18\x06 \x01(\fR\n" +
+	"dataSha256\x12!\n" +
+	"\fstored_bytes\x18\a \x01(\x04R\vstoredBytes\x12+\n" +
+	"\x11bookkeeping_bytes\x18\b \x01(\x04R\x10bookkeepingBytes\"\x98\x01\n" +
 	"\fBoardRestore\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\arestore\x18\x02 \x01(\tR\arestore\x12\x14\n" +

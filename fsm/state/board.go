@@ -37,6 +37,10 @@ type board struct {
 	retried int    // states of leases that cost retryMemory
 	memory  uint64 // its price, as it is in the state's total
 
+	exempt       uint64 // the part of that which is exempt from the reserve
+	leasesExempt int    // the sum of exemptOfLease
+	unindexed    int    // the price of loaded lease states, until recount has counted them
+
 	counts    []*boardpb.NamespaceCounts // by namespace; Views hold them, see count
 	uncounted []bool                     // by namespace: nobody was shown its counts yet; nil: all were shown
 	last      struct {                   // the namespace that was asked for last: a command asks for it many times

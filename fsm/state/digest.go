@@ -434,6 +434,12 @@ func (e *encoder) restorePart(board string, v *boardpb.RestorePart) Sum {
 	e.u64s([]uint64{v.Part, v.Total})
 	e.i64(v.TMs)
 	e.bytes(v.Data)
+	if len(v.DataSha256) > 0 {
+		e.u64(6)
+		e.bytes(v.DataSha256)
+	}
+	e.added(7, v.StoredBytes)
+	e.added(8, v.BookkeepingBytes)
 	return e.sum()
 }
 

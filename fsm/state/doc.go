@@ -40,5 +40,7 @@
 //	execution.go, executionscope.go, fork.go        executions, a copy of a board
 //	digest.go, canonical.go                         our own encoding
 //	load.go, export.go, restore.go, sound.go        snapshots, a board alone, bringing it back
+//	sharing.go, upload.go, restoretime.go           what loaded records share; the parts and the times of a restore
+//	memory.go, reserve.go                           the memory budget, and what may go beyond it
 //	recount.go, bulk.go, byrev.go                   deriving the counts and orders of a whole board
 package state

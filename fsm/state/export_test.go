@@ -46,7 +46,7 @@ func (s *State) Derived() []string {
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.loopsByName.pairs.Scan(func(pair string) bool { put("loop by name %q", pair); return true })
 		b.holdings.Scan(func(h holding) bool { put("holding %v", h); return true })
-		put("memory %d", b.memory)
+		put("memory %d, of which %d are exempt", b.memory, b.exempt)
 		b.old.Scan(func(r replaced) bool { put("replaced %d %d %s", r.by, r.version, *r.key); return true })
 		b.named.Scan(func(r replaced) bool { put("named %d %d %s", r.by, r.version, *r.key); return true })
 		b.idle.Scan(func(ref string) bool { put("idle mark %q", ref); return true })

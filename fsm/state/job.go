@@ -147,7 +147,7 @@ func (s *State) Adopt(name string) {
 			s.DropBoard(name)
 		}
 		s.sum = s.sum.plus(b.sum).plus(b.counted)
-		s.memory += b.memory
+		s.memory, s.exempt = s.memory+b.memory, s.exempt+b.exempt
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
 		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])
@@ -209,6 +209,7 @@ func (l *Loader) loadForkSource(data []byte) error {
 	}
 	if l.forkSource == nil {
 		l.forkSource = NewLoader()
+		l.forkSource.shared = l.shared
 	}
 	return l.forkSource.Load(r)
 }

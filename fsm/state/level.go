@@ -110,6 +110,7 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Removed":        3,
 	"RemovedGroup":   5,
 	"SnapshotRecord": 75,
+	"RestorePart":    6,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -121,6 +121,7 @@ type Loader struct {
 	gathered []*packed  // of one key of it, which are not in the state yet: see settle
 	kind     recordKind // of those
 	peek     leasePeek
+	shared   *sharing
 
 	forkSource *Loader
 }
@@ -128,7 +129,7 @@ type Loader struct {
 // NewLoader starts with nothing.
 func NewLoader() *Loader { return newLoader(New()) }
 
-func newLoader(s *State) *Loader { return &Loader{s: s, seen: map[string]bool{}} }
+func newLoader(s *State) *Loader { return &Loader{s: s, seen: map[string]bool{}, shared: newSharing()} }
 
 // Load takes one record.
 func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
@@ -158,7 +159,7 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 			return fmt.Errorf("a record of a kind this binary does not know (%T): upgrade this node", r.Record)
 		}
 		l.settle()
-		l.account(t.load(l.s, l.last, r))
+		l.account(t.load(l.s, l.last, l.shared.record(r)))
 	}
 	return nil
 }
@@ -273,6 +274,9 @@ func (l *Loader) loadHead(h *boardpb.BoardHead) error {
 func (l *Loader) gather(kind recordKind, p *packed) {
 	if len(l.gathered) > 0 && (l.kind != kind || l.gathered[0].key() != p.key()) {
 		l.settle()
+	}
+	if big := p.large(); big != nil {
+		l.shared.large(big)
 	}
 	l.kind, l.gathered = kind, append(l.gathered, p)
 }

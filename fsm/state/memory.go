@@ -88,15 +88,20 @@ func (b *board) priced() uint64 {
 	for _, c := range b.counts {
 		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked + c.Parked + c.Cancelled // a retry needs no more room
 	}
-	records := keptTable.on(b).len() + messageTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() +
-		markTable.on(b).len() + pairTable.on(b).len() + waitTable.on(b).len() + memberTable.on(b).len() + executionTable.on(b).len() +
-		sparedTable.on(b).len() + b.after.followed
+	records := messageTable.on(b).len() + markTable.on(b).len() + executionTable.on(b).len() + sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + retryMemory*b.retried + recordMemory*records +
-		loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()) + readersMemory*readerTable.on(b).len() +
-		stepByteMemory*b.idem.stepBytes
+		b.bookkeepingMemory()
 	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
-		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + b.newestPart().GetTotal()
+		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + uploadMemory(b.newestPart())
+}
+
+// bookkeepingMemory is the price of the records that the budget never refuses. They have limits of their own.
+func (b *board) bookkeepingMemory() int {
+	records := keptTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() + pairTable.on(b).len() +
+		waitTable.on(b).len() + memberTable.on(b).len()
+	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()) +
+		readersMemory*readerTable.on(b).len() + stepByteMemory*b.idem.stepBytes
 }
 
 // retriedStates is how many states of a lease record cost retryMemory. l is the newest of them, or nil.
@@ -109,9 +114,10 @@ func retriedStates(rec storedLease, l *boardpb.Lease) int {
 
 // reprice brings the state's total up to date after a change of a board.
 func (s *State) reprice(b *board) {
-	was := b.memory
-	b.memory = b.priced()
+	was, wasExempt := b.memory, b.exempt
+	b.memory, b.exempt = b.priced(), b.pricedExempt()
 	s.memory += b.memory - was
+	s.exempt += b.exempt - wasExempt
 }
 
 // MemoryUsed is what all boards count against the budget, with the parts of a restore that is under way.
@@ -145,17 +151,6 @@ func (s *State) MemoryCeiling() uint64 {
 	return b.Bytes + b.Reserve()
 }
 
-// restoreFits refuses a board, whole or still being folded, that the budget and its reserve have no room for.
-func (s *State) restoreFits(b *board) error {
-	if b == nil || !s.AtLevel(Level3) {
-		return nil
-	}
-	if memory := s.MemoryBeside(b.name) + b.priced(); memory > s.MemoryCeiling() {
-		return &BudgetError{Memory: memory}
-	}
-	return nil
-}
-
 // atBudget tells whether the cluster has used its budget up. Histories then stop growing.
 func (s *State) atBudget() bool { return s.AtLevel(Level3) && s.memory > BudgetOf(s.cluster).Bytes }
 
@@ -174,7 +169,7 @@ func (x *Txn) FitsBudget(need uint64) bool {
 
 // FitsBudgetReserve is FitsBudget for what a full cluster still takes.
 func (x *Txn) FitsBudgetReserve(need uint64) bool {
-	return !x.AtLevel(Level3) || x.MemoryWith(need) <= x.s.MemoryCeiling()
+	return !x.AtLevel(Level3) || x.MemoryWith(need) <= x.s.ceilingWith(x.s.exempt)
 }
 
 // Room is how many more live bytes fit under the board's cap, and how many under the memory budget.

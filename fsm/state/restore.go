@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 
 	"google.golang.org/protobuf/encoding/protodelim"
@@ -71,13 +70,8 @@ type recordSource func(each func(*boardpb.SnapshotRecord) error) error
 
 // brought reads the records that the parts hold, one at a time. Each is of the board name.
 func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) error {
-	var parts []io.Reader
-	var total int64
-	partTable.on(s.boards[ClusterBoard]).scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
-		parts, total = append(parts, bytes.NewReader(r.newest().Data)), total+int64(len(r.newest().Data))
-		return true
-	})
-	in := bufio.NewReaderSize(io.MultiReader(parts...), 64<<10)
+	total := int64(s.boards[ClusterBoard].newestPart().GetTotal())
+	in := bufio.NewReaderSize(s.boards[ClusterBoard].uploaded(), 64<<10)
 	for n := 1; ; n++ {
 		next, _ := in.Peek(binary.MaxVarintLen64) // fewer bytes at the end
 		if len(next) == 0 {
@@ -102,8 +96,8 @@ func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) e
 }
 
 // Restore makes the board that the parts hold, in the place of the one of that name, under a
-// new incarnation. Deadlines of the cluster the board was saved in mean nothing here: delays
-// are over, and nothing was kept in the future. What was held is still held, by loops that
+// new incarnation. Deadlines of the cluster the board was saved in mean nothing here: see
+// timeShift and rebase. Nothing was kept in the future. What was held is still held, by loops that
 // live, and what waited waits: to end them is up to the caller, before anything else runs. If the
 // parts do not add up to the digest at the rev, nothing is made and the error says why. It costs
 // what the board holds, three times: an operator's act.
@@ -144,8 +138,11 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	s.SetCluster(func(c *boardpb.ClusterRecord) {
 		c.Restores = min(max(c.Restores, saved.head.restores), math.MaxUint64/RestoredGenerations-1) + 1
 	})
-	loader := newLoader(s)
+	loader, shift := newLoader(s), s.shiftFrom(saved)
 	if err := records(func(r *boardpb.SnapshotRecord) error {
+		if s.AtLevel(Level4) {
+			shift.apply(r)
+		}
 		if !s.rebase(r) {
 			return nil
 		}

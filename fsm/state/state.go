@@ -19,6 +19,7 @@ type State struct {
 
 	applied, term uint64
 	memory        uint64 // what all boards count against the budget
+	exempt        uint64 // the part of that which is exempt from the reserve
 	deadlines     *schedule
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
 	usedUpRates   *schedule  // and those of the last kind that hold claims back
@@ -214,7 +215,7 @@ func (s *State) DropBoard(name string) {
 	s.Digest() // counts every stale head, this board's too
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
-	s.memory -= b.memory
+	s.memory, s.exempt = s.memory-b.memory, s.exempt-b.exempt
 	s.deadlines.replace(name, nil)
 	s.delays.replace(name, nil)
 	s.usedUpRates.replace(name, nil)

@@ -14,7 +14,7 @@ var tables, tableByArm = listTables(
 	plain(rateTable, "note_rate", (*boardpb.NoteRate).GetPrincipal, (*encoder).noteRate, descriptor{}),
 	plain(markTable, "invalidation", (*boardpb.Invalidation).GetRef, (*encoder).invalidation, descriptor{commit: (*Txn).commitMarks, fork: (*forking).marks}),
 	plain(floorTable, "floor", (*boardpb.Floor).GetKey, (*encoder).floor, descriptor{}),
-	plain(partTable, "restore_part", nil, nil, descriptor{commit: (*Txn).commitParts, load: loadPart}),
+	plain(partTable, "restore_part", nil, (*encoder).restorePart, descriptor{commit: (*Txn).commitParts, load: loadPart}),
 	plain(readerTable, "readers", (*boardpb.Readers).GetRef, (*encoder).readers, descriptor{}),
 	plain(pairTable, "read_pair", keyOfPair, (*encoder).readPair, descriptor{}),
 	plain(usageTable, "usage", (*boardpb.Usage).GetPattern, (*encoder).usage, descriptor{commit: (*Txn).commitUsage}),

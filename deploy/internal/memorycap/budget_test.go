@@ -28,11 +28,12 @@ type cluster struct {
 	*localcluster.Cluster
 	t      *testing.T
 	binary string
+	limit  uint64
 	board  *client.Board
 }
 
 func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndRestart(t *testing.T) {
-	c := start(t)
+	c := start(t, program(t), limit, budget)
 	posted := c.fill(0)
 	if out, _ := c.run("status", "--check"); !strings.Contains(out, "of the memory budget of 64.0 MiB") {
 		t.Errorf("status does not warn: %s", out)
@@ -69,8 +70,8 @@ func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndResta
 	c.wantWithinLimit()
 }
 
-func start(t *testing.T) *cluster {
-	c := &cluster{t: t, binary: program(t)}
+func start(t *testing.T, binary string, limit, budget uint64) *cluster {
+	c := &cluster{t: t, binary: binary, limit: limit}
 	var err error
 	c.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{Binary: capped(t, c.binary, limit, "node-1", "node-2", "node-3"),
 		Dir: t.TempDir(), Nodes: 3, As: "tester", Say: func(who, what string) { t.Log(who, what) },
@@ -88,13 +89,14 @@ func text(size int) []byte { return []byte(`"` + strings.Repeat("x", size-2) + `
 
 // fill posts items, numbered from first on, until the budget refuses. It returns how many were taken.
 func (c *cluster) fill(first int) (posted int) {
-	for value := text(itemSize); posted*itemSize < budget; {
+	for posted*itemSize < budget {
 		var items []*boardpb.Item
 		for i := range 20 {
+			value := fmt.Appendf(nil, "[%d,%s]", first+posted+i, text(itemSize)) // a node that loads equal values keeps only one
 			items = append(items, &boardpb.Item{Key: fmt.Sprint("claims/run/", first+posted+i), Value: value})
 		}
 		_, err := c.board.Do(c.t.Context(), &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: items}}})
-		if refused, is := errors.AsType[*client.Error](err); is && refused.Result.GetField() == boardpb.FieldMemoryBudget {
+		if isOverBudget(err) {
 			c.t.Logf("%d items were posted, and then: %v", posted, err)
 			return posted
 		}
@@ -103,6 +105,11 @@ func (c *cluster) fill(first int) (posted int) {
 	}
 	c.t.Fatalf("%d items were posted, and the budget refused none", posted)
 	return posted
+}
+
+func isOverBudget(err error) bool {
+	refused, is := errors.AsType[*client.Error](err)
+	return is && refused.Result.GetField() == boardpb.FieldMemoryBudget
 }
 
 func (c *cluster) wantResults(want int) {
@@ -120,7 +127,7 @@ func (c *cluster) wantResults(want int) {
 func (c *cluster) wantWithinLimit() {
 	for _, n := range c.Nodes {
 		peak := peakMemory(c.t, n.PID())
-		if c.t.Logf("%s had at most %d of %d MiB", n.Name, peak>>20, limit>>20); peak > limit {
+		if c.t.Logf("%s had at most %d of %d MiB", n.Name, peak>>20, c.limit>>20); peak > c.limit {
 			c.t.Errorf("%s went beyond its limit", n.Name)
 		}
 	}

@@ -3,6 +3,7 @@
 package memorycap
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
@@ -53,7 +54,7 @@ func makeGroups(t *testing.T, limit uint64, nodes []string) (prefix string, err 
 	} else {
 		return "", fmt.Errorf("this process is in no memory cgroup: %q", own)
 	}
-	prefix = filepath.Join(dir, fmt.Sprintf("raftboard-test-%d-", os.Getpid()))
+	prefix = filepath.Join(dir, fmt.Sprintf("raftboard-test-%s-", rand.Text()))
 	for _, node := range nodes {
 		if err := os.Mkdir(prefix+node, 0o755); err != nil {
 			return "", err

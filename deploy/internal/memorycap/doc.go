@@ -1,3 +1,3 @@
-// Package memorycap tests the memory budget on three node processes, each under a memory limit. Its test needs
-// Linux and the build tag deploy; tools/deploy.sh runs it.
+// Package memorycap tests the memory budget on three node processes, each under a memory limit. Its tests need
+// Linux and the build tag deploy; tools/deploy.sh runs them.
 package memorycap

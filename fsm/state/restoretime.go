@@ -1,0 +1,65 @@
+package state
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on.
+type timeShift struct{ by, now int64 }
+
+// shiftFrom connects the two clusters by wall time. The newest event of the saved board has both of its clocks.
+func (s *State) shiftFrom(saved *Board) timeShift {
+	if saved.changes.len() == 0 {
+		return timeShift{now: s.T()} // nothing has happened on it
+	}
+	newest := saved.changes.at(saved.changes.next - 1)
+	elapsed := max(0, s.Wall()-max(0, newest.WallMs))
+	return timeShift{by: s.T() - elapsed - newest.TMs, now: s.T()}
+}
+
+// deadline shifts a time that is at most so far ahead. 0 stands for none, so one that passed long ago becomes 1.
+func (c timeShift) deadline(t, mostMs int64) int64 {
+	if t == 0 {
+		return 0
+	}
+	return max(1, min(t+c.by, c.now+mostMs))
+}
+
+// past shifts a time that has passed. Board time has no room for what happened before this cluster began.
+func (c timeShift) past(t int64) int64 { return max(0, min(t+c.by, c.now)) }
+
+// apply shifts the times of a record from which the board will still decide something.
+func (c timeShift) apply(r *boardpb.SnapshotRecord) {
+	switch v := r.Record.(type) {
+	case *boardpb.SnapshotRecord_Lease: // earlier states too, since a fork can go back to them
+		v.Lease.FreeTMs = c.deadline(v.Lease.FreeTMs, MaxDelayMs)
+	case *boardpb.SnapshotRecord_Kept:
+		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)
+	case *boardpb.SnapshotRecord_QueueRule:
+		rule := proto.CloneOf(v.QueueRule)
+		rule.Grants = slices.DeleteFunc(rule.Grants, func(g *boardpb.Grants) bool { return g.TMs+c.by+rule.Rate.GetPerMs() <= c.now })
+		for _, g := range rule.Grants {
+			g.TMs = c.past(g.TMs)
+		}
+		v.QueueRule = rule
+	case *boardpb.SnapshotRecord_Usage:
+		v.Usage = proto.CloneOf(v.Usage)
+		for _, list := range v.Usage.Backlogs {
+			if max(list.Offset, list.Sent) < list.Total {
+				list.UntilTMs = c.deadline(list.UntilTMs, BacklogIdleMs)
+			} else {
+				list.UntilTMs = c.deadline(list.UntilTMs, BacklogKeptMs)
+			}
+		}
+	case *boardpb.SnapshotRecord_Member:
+		m := proto.CloneOf(v.Member)
+		for i, t := range m.WritesTMs {
+			m.WritesTMs[i] = c.past(t)
+		}
+		m.RefusedTMs, m.LastTMs, v.Member = c.past(m.RefusedTMs), c.past(m.LastTMs), m
+	}
+}

@@ -1,0 +1,238 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A backup spells out the lists and texts that the states of a lease or a phase share in memory, so it can be many
+// times as large as its board. From feature level 4 on, the cluster therefore stores an upload in a compact form.
+//
+// Each stored part holds the records that end in it. A record is a list of pieces and then a 0. A piece is 2n and
+// n bytes, or 2n+1 and the offset of n bytes in the record before; all numbers are uvarints. Part 0 holds the last
+// whole record as it came, and behind it the beginning of the next one. The budget counts these bytes and the digest
+// covers them, so this form is a rule of the log, which a compression library could not promise to keep.
+const (
+	carryPart        = 0
+	maxRecordBytes   = 8 << 20
+	compactFromBytes = 256 // a shorter record is stored as it is
+)
+
+var errLongRecord = errors.New("it has a record of more than 8 MiB")
+
+func (b *board) carry() *boardpb.RestorePart {
+	p, _ := partTable.on(b).get(numberKey(carryPart))
+	return p
+}
+
+// uploadMemory is what all parts up to this one count against the budget: never more than was sent.
+func uploadMemory(p *boardpb.RestorePart) uint64 {
+	return min(cmp.Or(p.GetStoredBytes(), p.GetTotal()), p.GetTotal())
+}
+
+// RepeatsPart tells whether a part is the newest one again.
+func (x *Txn) RepeatsPart(o *boardpb.RestorePart) bool {
+	last := x.Part()
+	if last == nil || o.Restore != last.Restore || o.Part != last.Part {
+		return false
+	}
+	if len(last.DataSha256) == 0 {
+		return bytes.Equal(o.Data, last.Data)
+	}
+	sum := sha256.Sum256(o.Data)
+	return bytes.Equal(sum[:], last.DataSha256)
+}
+
+// AddPart stages the next part of a restore. After an error, which may be a BudgetError, nothing is staged.
+func (x *Txn) AddPart(o *boardpb.RestorePart) error {
+	last, carry := x.Part(), x.b.carry()
+	p := &boardpb.RestorePart{Restore: o.Restore, Part: o.Part, Data: o.Data, Total: last.GetTotal() + uint64(len(o.Data)), TMs: x.T()}
+	if carry != nil || last == nil && x.AtLevel(Level4) { // an upload keeps the form that it began with
+		rest, err := compactPart(p, last, carry.GetData())
+		if err != nil {
+			return err
+		}
+		carry = &boardpb.RestorePart{Restore: o.Restore, Part: carryPart, Data: rest, TMs: p.TMs}
+	}
+	if err := x.s.uploadFits(last, p); err != nil {
+		return err
+	}
+	if carry != nil {
+		x.PutPart(carry)
+	}
+	x.PutPart(p)
+	return nil
+}
+
+// compactPart gives a part its compact form, and returns the next contents of part 0.
+func compactPart(p, last *boardpb.RestorePart, carried []byte) (rest []byte, err error) {
+	sum, stream := sha256.Sum256(p.Data), slices.Concat(carried, p.Data)
+	p.DataSha256, p.BookkeepingBytes = sum[:], last.GetBookkeepingBytes()
+	var out []byte
+	before := firstRecord(carried)
+	for stream = stream[len(before):]; ; stream = stream[len(before):] {
+		if size, n := binary.Uvarint(stream); n < 0 || size > maxRecordBytes {
+			return nil, errLongRecord
+		}
+		record, from := firstRecord(stream), len(out)
+		if record == nil {
+			break
+		}
+		kind, fields := contentsOf(record)
+		if kind == sharingRecord && len(record) >= compactFromBytes {
+			out = appendDifference(out, before, record, fields)
+		} else {
+			out = appendLiteral(out, record)
+		}
+		if out, before = append(out, 0), record; kind != contentRecord {
+			p.BookkeepingBytes += uint64(len(out) - from)
+		}
+	}
+	p.Data, rest = bytes.Clone(out), slices.Concat(before, stream)
+	p.StoredBytes = last.GetStoredBytes() - uint64(len(carried)) + uint64(len(out)+len(rest))
+	return rest, nil
+}
+
+// firstRecord is the first record of a stream with the length in front of it, or nil if it is not whole.
+func firstRecord(stream []byte) []byte {
+	if _, n := protowire.ConsumeBytes(stream); n > 0 {
+		return stream[:n]
+	}
+	return nil
+}
+
+type uploadedKind int
+
+const (
+	contentRecord     uploadedKind = iota // the budget counts its bytes
+	bookkeepingRecord                     // it may have more bytes than it counts for
+	sharingRecord                         // the same, and it shares most of them with the record before
+)
+
+// span is a range of bytes of a record.
+type span struct{ from, to int }
+
+// contentsOf finds the message that an encoded SnapshotRecord holds. It takes any bytes, which are judged later.
+func contentsOf(record []byte) (kind uploadedKind, fields span) {
+	_, width := binary.Uvarint(record)
+	eachField(record, span{width, len(record)}, func(field span) {
+		number, typ, n := protowire.ConsumeTag(record[field.from:])
+		arm := recordArms.Fields().ByNumber(number)
+		if arm == nil || typ != protowire.BytesType {
+			return
+		}
+		switch arm.Name() {
+		case "lease", "phase", "phase_state", "past_phase":
+			kind = sharingRecord
+		case "loop", "kept", "event", "audit", "readers", "read_pair", "wait", "member", "file_seen", "conflict":
+			kind = bookkeepingRecord
+		default:
+			return
+		}
+		message, _ := protowire.ConsumeBytes(record[field.from+n:])
+		fields = span{field.to - len(message), field.to}
+	})
+	return kind, fields
+}
+
+// eachField calls each for the protobuf fields in a range, up to the first that is damaged.
+func eachField(record []byte, in span, each func(field span)) {
+	for at := in.from; at < in.to; {
+		_, _, n := protowire.ConsumeField(record[at:in.to])
+		if n < 0 {
+			return
+		}
+		each(span{at, at + n})
+		at += n
+	}
+}
+
+func appendLiteral(out, text []byte) []byte {
+	if len(text) == 0 {
+		return out
+	}
+	return append(binary.AppendUvarint(out, 2*uint64(len(text))), text...)
+}
+
+// appendDifference writes the pieces of a record. It refers to the record before for each run of fields that both have.
+func appendDifference(out, before, record []byte, fields span) []byte {
+	offsets := map[string]int{}
+	_, earlier := contentsOf(before)
+	eachField(before, earlier, func(field span) { offsets[sharedString(before[field.from:field.to])] = field.from })
+	written := 0
+	eachField(record, fields, func(field span) {
+		if field.from < written {
+			return
+		}
+		offset, found := offsets[string(record[field.from:field.to])]
+		if !found {
+			return
+		}
+		end := field.to
+		for {
+			_, _, n := protowire.ConsumeField(record[end:fields.to])
+			if n < 0 || !bytes.HasPrefix(before[offset+end-field.from:], record[end:end+n]) {
+				break
+			}
+			end += n
+		}
+		out = appendLiteral(out, record[written:field.from])
+		out, written = binary.AppendUvarint(binary.AppendUvarint(out, 2*uint64(end-field.from)+1), uint64(offset)), end
+	})
+	return appendLiteral(out, record[written:])
+}
+
+// uploaded returns the bytes of the restore that is under way, as they were sent.
+func (b *board) uploaded() io.Reader {
+	var parts []io.Reader
+	carry, records := b.carry(), new(lastRecords)
+	partTable.on(b).scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
+		if p := r.newest(); carry == nil {
+			parts = append(parts, bytes.NewReader(p.Data))
+		} else if p.Part != carryPart {
+			parts = append(parts, &compactReader{pieces: reader{b: p.Data}, lastRecords: records})
+		}
+		return true
+	})
+	rest := carry.GetData()
+	return io.MultiReader(append(parts, bytes.NewReader(rest[len(firstRecord(rest)):]))...)
+}
+
+// lastRecords goes from the reader of one part to that of the next.
+type lastRecords struct{ before, record []byte }
+
+// compactReader undoes compactPart, one record at a time.
+type compactReader struct {
+	*lastRecords
+	pieces reader
+	unread []byte
+}
+
+func (c *compactReader) Read(to []byte) (int, error) {
+	if r := &c.pieces; len(c.unread) == 0 {
+		if !r.more() {
+			return 0, io.EOF
+		}
+		c.before, c.record = c.record, c.before[:0]
+		for piece := r.u64(); piece != 0; piece = r.u64() {
+			if n := int(piece / 2); piece%2 == 0 {
+				c.record, r.at = append(c.record, r.b[r.at:][:n]...), r.at+n
+			} else {
+				c.record = append(c.record, c.before[r.u64():][:n]...)
+			}
+		}
+		c.unread = c.record
+	}
+	n := copy(to, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
+}
