@@ -36,7 +36,7 @@ func (r budgetRig) failEach(items, times int) {
 
 // steerAll sends a steering command for all items, step by step.
 func (r budgetRig) steerAll(op, statuses, rest string) {
-	for got := new(boardpb.Result); ; {
+	for got := new(boardpb.Result); ; r.do(tickCommand()) {
 		if got = r.must(`%s {items {pattern: "claims/**" statuses: [%s] from: %q up_to_rev: %d} %s}`, op, statuses, got.Key, got.Version, rest); got.Key == "" {
 			return
 		}
