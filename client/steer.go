@@ -48,7 +48,8 @@ type CancelOptions struct {
 // it can hand in no result.
 //
 // Cancel, Retry and Edit work in bounded steps, so other writes go on meanwhile. From feature level 4 on, the board
-// grants nothing between two steps, and takes them all even if ctx ends. After an error, Steered counts the steps
+// grants nothing between two steps, and takes them all even if ctx ends, unless a hook must see each.
+// After an error, Steered counts the steps
 // that were acknowledged, and a second call does whatever is left. An orchestrator or an operator may change
 // any item, and others only the items that they posted. The cluster must be at feature level 3.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {

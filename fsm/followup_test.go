@@ -237,3 +237,26 @@ func TestOpeningAnOpenQueueLeavesNothingToDo(t *testing.T) {
 		t.Error("the board looks at each follower again")
 	}
 }
+
+func TestUnderHooksTheBoardWaitsForEachStepAndGrantsNothingMeanwhile(t *testing.T) {
+	for ending, cancelled := range map[string]uint64{"finished": 600, "rejected": state.SteerPerStep, "silent": state.SteerPerStep} {
+		r := newRoomyQueue(t)
+		r.postPairs(300)
+		r.run("claim_next claims/deploy-* wait=60s key=idle")
+		c := r.command(`op cancel_items {items {pattern: "claims/*"}}`)
+		for c.Hooked = new(boardpb.Hooked); c != nil; r.settle() {
+			if r.board().Head().Counters.Claims > 0 {
+				t.Fatalf("%s: an item was granted between two steps", ending)
+			}
+			if c = nextStepOf(c, r.apply(c)); c != nil && ending == "rejected" {
+				c.Hooked.Rejected = "no"
+			} else if ending == "silent" {
+				c, r.now = nil, r.now+5000
+			}
+			r.apply(tickCommand())
+		}
+		if got := r.board().Counts()[0]; got.Cancelled != cancelled || r.board().Unsettled() || (got.Held == 0) != (ending == "finished") {
+			t.Errorf("%s: the board has %v", ending, got)
+		}
+	}
+}

@@ -21,11 +21,12 @@ func (m *machine) settleAll() {
 	})
 }
 
-// settle spends about so much work on the follow-ups of a board, and takes at least one commit.
+// settle spends about so much work on the follow-ups of a board, and takes at least one commit if any can go on.
+// When none is left, it serves the waits.
 func (m *machine) settle(name string, units int) {
 	s := m.state
 	s.Budget().Within(units, func() {
-		for more := true; more; more = s.Unsettled(name) && !s.Budget().Spent() {
+		for more := s.Unsettled(name) && !s.AwaitsCaller(name); more; more = s.Unsettled(name) && !s.Budget().Spent() {
 			x := s.BeginTxn(name, s.Steering(name))
 			if x.Command() != nil {
 				steer.CarryOn(x)

@@ -174,7 +174,7 @@ func (m *machine) commit(x *state.Txn, free []string) {
 		free = board.Serve(x, free)
 		commitServed(x)
 	}
-	if work := m.state.Budget(); leavesFollowUps && !work.Spent() {
+	if work := m.state.Budget(); leavesFollowUps && (!work.Spent() || !m.state.Unsettled(name)) {
 		m.settle(name, work.Whole()/settleShare)
 	}
 	m.serveLocks()
@@ -263,7 +263,7 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 			return r
 		}
 	}
-	if r := board.PutOff(x); r != nil && !steer.FetchesCounts(x) {
+	if r := board.PutOff(x); r != nil && !steer.Continues(x) {
 		board.LeaveClosedUnchanged(x)
 		x.Commit()
 		return r
@@ -346,6 +346,7 @@ func (m *machine) conclude(x *state.Txn, c *boardpb.Command, r *boardpb.Result, 
 			x.Discard()
 		}
 		board.Refused(x, r)
+		steer.EndAwaited(x)
 		return r
 	}
 	m.rest = board.ServeChanged(x)

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -107,6 +108,9 @@ func (w *queueWalk) repeatInSteps(before *state.View, c *boardpb.Command, inOne 
 		w.t.Fatal(err)
 	}
 	inSmallSteps(r.fsm)
+	if c = proto.CloneOf(c); w.index%2 == 0 && board.Says(c) { // then the caller takes each step
+		c.Hooked = new(boardpb.Hooked)
+	}
 	var changed uint64
 	for step := c; step != nil; {
 		got := r.applyToBoth(step)

@@ -12106,6 +12106,7 @@ type FollowUp struct {
 	PostedPos     uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost: the item's place in the order of posting
 	RemovedPos    uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
 	Command       *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
+	UntilTMs      int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12201,6 +12202,13 @@ func (x *FollowUp) GetCommand() *Command {
 		return x.Command
 	}
 	return nil
+}
+
+func (x *FollowUp) GetUntilTMs() int64 {
+	if x != nil {
+		return x.UntilTMs
+	}
+	return 0
 }
 
 // Steered is what a cancel, retry or edit has done since its caller last heard of it (feature level 4).
@@ -16066,7 +16074,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05count\x18\x04 \x01(\x04R\x05count\x12 \n" +
 	"\fdone_wall_ms\x18\x05 \x01(\x03R\n" +
 	"doneWallMs\x12*\n" +
-	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\"\xaa\x03\n" +
+	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\"\xc8\x03\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -16078,7 +16086,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"posted_pos\x18\a \x01(\x04R\tpostedPos\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
 	"removedPos\x125\n" +
-	"\acommand\x18\t \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\"\x83\x01\n" +
+	"\acommand\x18\t \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\x12\x1c\n" +
+	"\n" +
+	"until_t_ms\x18\n" +
+	" \x01(\x03R\buntilTMs\"\x83\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +

@@ -63,8 +63,10 @@ func (b *Board) Unsettled() bool { return b != nil && followUpTable.in(b.publish
 // Unsettled tells whether any board is.
 func (v *View) Unsettled() bool { return v.unsettled }
 
-// UnsettledBoards lists the boards that have follow-ups, by name.
-func (s *State) UnsettledBoards() []string { return slices.Sorted(maps.Keys(s.unsettled)) }
+// UnsettledBoards lists the boards whose follow-ups can go on, by name.
+func (s *State) UnsettledBoards() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.unsettled)), s.AwaitsCaller)
+}
 
 // waitsToSettle keeps the waits of an unsettled board from timing out, since their items may not be unblocked yet.
 func (s *State) waitsToSettle(d Deadline) bool { return d.Kind == DeadlineWait && s.unsettled[d.Board] }

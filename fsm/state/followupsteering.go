@@ -14,6 +14,9 @@ var steeredTable = new(plainTable[*boardpb.Steered]) // constant: by id
 // maxSteered bounds the counts that callers have not fetched.
 const maxSteered = 64
 
+// callerWaitMs is how long claims wait for a step that only its caller can send.
+const callerWaitMs = 5000
+
 func (e *encoder) steered(board string, v *boardpb.Steered) Sum {
 	e.start('t', board)
 	e.message(v, nil)
@@ -26,16 +29,33 @@ func (x *Txn) Steer() { x.steering = true }
 
 // Steering is the next step of the command that a board carries on with, or nil. Callers must not change it.
 func (s *State) Steering(board string) *boardpb.Command {
+	return s.steering(board).GetCommand()
+}
+
+// AwaitsCaller tells that hooks must see that step, and that its caller may still send it. A time too far ahead
+// has come with a restore.
+func (s *State) AwaitsCaller(board string) bool {
+	until := s.steering(board).GetUntilTMs()
+	return until > 0 && until <= s.T()+callerWaitMs && !s.Passed(until)
+}
+
+// AwaitsCaller is that of the Txn's board.
+func (x *Txn) AwaitsCaller() bool { return x.s.AwaitsCaller(x.b.name) }
+
+func (s *State) steering(board string) *boardpb.FollowUp {
 	if !s.Unsettled(board) {
 		return nil
 	}
 	f, _ := followUpTable.on(s.boards[board]).get(followUpID(steeringLeft, ""))
-	return f.GetCommand()
+	return f
 }
 
 // PutSteering stores that step, or with nil ends the command.
 func (x *Txn) PutSteering(next *boardpb.Command) {
 	if f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); next != nil {
+		if next.Hooked != nil {
+			f.UntilTMs = x.T() + callerWaitMs
+		}
 		x.putFollowUp(f)
 	} else {
 		x.endFollowUp(f)

@@ -76,7 +76,7 @@ func (s *State) Publish(last *View) *View {
 		v.rateDeadline = d.T
 	}
 	if len(s.unsettled) > 0 {
-		v.overdue, v.unsettled = true, true
+		v.overdue, v.pending, v.unsettled = v.overdue || len(s.UnsettledBoards()) > 0, true, true
 	}
 	if j := s.Job(); j != nil {
 		v.overdue, v.forkSource = true, s.forkSource

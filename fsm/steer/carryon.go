@@ -13,6 +13,8 @@ import (
 // From feature level 4 on, the board takes the further steps of a command by itself, and grants nothing until
 // the last one. A worker can then start nothing that a later step would have changed, even if the caller is slow
 // or has gone. The caller still sends its steps, as released clients do, and they fetch the counts.
+//
+// Hooks may reject any step, so under hooks the board takes none by itself. It still grants nothing in between.
 
 // selectionOf is nil for a command that is not on items.
 func selectionOf(c *boardpb.Command) *boardpb.Selection {
@@ -48,11 +50,20 @@ func countsFor(x *state.Txn) *boardpb.Steered {
 	return nil
 }
 
-// FetchesCounts tells whether the Txn's command only asks how far the board has got.
-func FetchesCounts(x *state.Txn) bool { return countsFor(x) != nil }
+// Continues tells whether the Txn's command is a later step of one that the board knows.
+func Continues(x *state.Txn) bool { return countsFor(x) != nil }
+
+// EndAwaited ends the command whose step the board has waited for, if the Txn's command is that step.
+func EndAwaited(x *state.Txn) {
+	if counts := countsFor(x); counts != nil && !counts.Ended && x.AwaitsCaller() {
+		x.PutSteering(nil)
+		x.DropSteered(counts.Id)
+	}
+}
 
 // begin takes the first step of a command, or answers a later one of its caller.
 func begin(x *state.Txn) *boardpb.Result {
+	EndAwaited(x) // it begins again below, unless this is its last step
 	if counts := countsFor(x); counts != nil {
 		if counts.Ended {
 			x.DropSteered(counts.Id)
@@ -87,6 +98,11 @@ func CarryOn(x *state.Txn) {
 	c := x.Command()
 	if selectionOf(c) == nil || board.Check(c) != nil { // only in a forged file
 		x.PutSteering(nil)
+		return
+	}
+	if c.Hooked != nil { // its caller has gone
+		x.PutSteering(nil)
+		x.DropSteered(commandID(x))
 		return
 	}
 	x.Steer()

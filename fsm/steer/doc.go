@@ -2,7 +2,7 @@
 // All of it needs feature level 3.
 //
 // A command on items goes through its selection in bounded steps, so no entry of the log holds up other writes
-// for long. The board takes them all by itself. In a dry run, and at level 3, the caller sends each one.
+// for long. The board takes them all by itself. In a dry run, under hooks and at level 3, the caller sends each one.
 //
 // Package board describes and checks these commands, and changes single items. Package state decides what a rule
 // allows and when an item that comes after others is ready, because every commit has to follow those.
