@@ -49,13 +49,18 @@ func (r *reader) isDone(cells []string) (done bool) {
 	for _, test := range r.doneIf {
 		switch cell := test.cell.in(cells); {
 		case cell == "", cell == "NaN", cell == "NaT": // a data frame writes an empty cell so
-		case slices.Contains(test.values, "*"), slices.Contains(test.values, foldValue(cell)):
+		case slices.Contains(test.values, "*") && !meansNothing(cell), slices.Contains(test.values, foldValue(cell)):
 			test.matched, done = true, true
 		case len(test.others) < shown && !slices.Contains(test.others, cell):
 			test.others = append(test.others, strings.Clone(cell))
 		}
 	}
 	return done
+}
+
+// meansNothing knows what databases, programs and people write where a row has no date or mark.
+func meansNothing(cell string) bool {
+	return slices.Contains([]string{"null", `\n`, "none", "nan", "na", "<na>", "n/a", "#n/a", "-", "false", "[]", "{}"}, strings.ToLower(cell))
 }
 
 // noteUnmatchedConditions shows a typing error, which would make finished work run again.

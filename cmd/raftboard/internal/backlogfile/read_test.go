@@ -366,6 +366,19 @@ func FuzzCells(f *testing.F) {
 	})
 }
 
+func TestAWordForNoValueIsDoneOnlyIfTheConditionNamesIt(t *testing.T) {
+	const text = "id,closed\na,2024-02-01\nb,NULL\nc,None\nd,\\N\ne,FALSE\nf,N/A\n"
+	for condition, want := range map[string]int{"closed=*": 1, "closed=*,false": 2} {
+		done, err := ParseCondition(condition)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f, err := (example{text: text, opts: Options{DoneIf: []Condition{done}}}).read(t); err != nil || f.Done.Len() != want {
+			t.Errorf("%s: %s", condition, describe(f, err))
+		}
+	}
+}
+
 func TestARowIsDoneHoweverItsStatusWasTyped(t *testing.T) {
 	done, err := ParseCondition("Status = done, wont fix,1")
 	if err != nil {
