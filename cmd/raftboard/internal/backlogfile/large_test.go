@@ -1,6 +1,8 @@
 package backlogfile
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -76,6 +78,30 @@ func TestTooManyRowsAreRefusedBeforeAnyKeyIsMade(t *testing.T) {
 	for text, want := range map[string]string{"id\na\na\na\n": "line 4: the input has more than 2 rows", "id\na\n\n\nb\n": `2 {"id":"a"} | 5 {"id":"b"}`} {
 		if got := summary(read(strings.NewReader(text), Options{Key: template(t, "c/{id}")}, lim)); got != want {
 			t.Errorf("%q: %s", text, got)
+		}
+	}
+}
+
+func TestAStoppedReadEndsSoonAndLeavesNoFile(t *testing.T) {
+	dir, lim := t.TempDir(), usualLimits()
+	t.Setenv("TMPDIR", dir)
+	lim.memoryBytes = 1
+	for _, text := range []string{strings.Repeat("a\n", 100), edited(t, "x", withLink)} {
+		for stopAt := 1; ; stopAt += 10 {
+			calls := 0
+			f, err := read(strings.NewReader(text), Options{Key: template(t, "c/{@row}"), Stopped: func() error {
+				if calls++; calls >= stopAt {
+					return context.Canceled
+				}
+				return nil
+			}}, lim)
+			if err == nil && calls > 20 && calls < stopAt {
+				f.Close()
+				break
+			}
+			if left, _ := os.ReadDir(dir); !errors.Is(err, context.Canceled) || calls > stopAt+5 || len(left) > 0 {
+				t.Fatalf("stopped at call %d of %d: got %v, and %v is left", stopAt, calls, err, left)
+			}
 		}
 	}
 }

@@ -37,6 +37,9 @@ type Options struct {
 	SkipHidden bool // hidden rows and columns are left out
 
 	NoDisk func(cause error) // if set, it learns that a large input stays in memory
+
+	// Stopped, if set, is called for each row, and its error ends the read.
+	Stopped func() error
 }
 
 // limits bound the disk space and memory that a file can take. The items have a limit of their own, because
@@ -93,6 +96,9 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	}
 	if r.closeSpools(); r.diskErr != nil {
 		err = diskError(r.diskErr)
+	}
+	if stop := r.opts.Stopped(); stop != nil { // a workbook's reader reports it as damage
+		err = stop
 	}
 	if err == nil && r.keys.Len() > 0 {
 		err = r.checkColumns(0)
@@ -194,6 +200,9 @@ func (r *reader) checkOptions() error {
 }
 
 func newReader(opts Options, lim limits) *reader {
+	if opts.Stopped == nil {
+		opts.Stopped = func() error { return nil }
+	}
 	r := &reader{opts: opts, limits: lim, secondRowOfID: map[int]int{}}
 	r.file.records, r.file.ends = r.newSpool(), []int64{0}
 	r.keyColumns = make([]*column, len(opts.Key.placeholders))
@@ -236,6 +245,9 @@ func (r *reader) noteLoss(format string, args ...any) {
 
 // add makes the item of a row. The cells are in the order of the names that locate got last.
 func (r *reader) add(line int, value []byte, cells []string) error {
+	if err := r.opts.Stopped(); err != nil {
+		return err
+	}
 	if r.onlyCounts {
 		if r.rowNumber++; r.rowNumber <= r.limits.rows {
 			return nil

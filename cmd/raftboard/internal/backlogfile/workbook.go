@@ -161,7 +161,7 @@ func (r *reader) sheetRows(book *openBook, sheet string) (*scanner, error) {
 	for line, size := 1, int64(0); stored.Next() && shown.Next(); line++ {
 		row, err := stored.Columns(excelize.Options{RawCellValue: true})
 		formatted, formatErr := shown.Columns()
-		if err := errors.Join(err, formatErr); err != nil {
+		if err := errors.Join(err, formatErr, r.opts.Stopped()); err != nil {
 			return nil, err
 		}
 		for i := range row {

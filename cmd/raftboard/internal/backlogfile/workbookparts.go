@@ -2,6 +2,7 @@ package backlogfile
 
 import (
 	"archive/zip"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -24,6 +25,7 @@ type archive struct {
 	main         string               // the name of workbook.xml
 	unpacked     int64
 	elementBytes int64
+	stopped      func() error
 }
 
 // openArchive verifies the size and the checksum of every part.
@@ -37,7 +39,7 @@ func (r *reader) openArchive(raw *spool.Spool) (*archive, error) {
 		return nil, errorAt(0, "save an .ods, .xlsb or Numbers file as .xlsx or CSV; unpack an archive, and post the file in it",
 			"the input is a zip archive, but not an .xlsx workbook")
 	}
-	a := &archive{parts: map[string]*zip.File{}, main: partName("", files.File[main].Name), elementBytes: int64(r.limits.rowBytes)}
+	a := &archive{parts: map[string]*zip.File{}, main: partName("", files.File[main].Name), elementBytes: int64(r.limits.rowBytes), stopped: r.opts.Stopped}
 	for _, f := range files.File { // archive/zip refuses a part that is longer than it says
 		a.unpacked += int64(min(f.UncompressedSize64, uint64(r.limits.fileBytes)+1))
 		if err := r.checkUnpacked(a.unpacked, raw.Size(), saveAsCSVHint); err != nil {
@@ -104,7 +106,7 @@ func (a *archive) eachElement(name string, visit func(element) error) error {
 		var token xml.Token
 		token, err = decoder.Token()
 		if start, is := token.(xml.StartElement); is {
-			err = visit(element{start, decoder})
+			err = cmp.Or(visit(element{start, decoder}), a.stopped())
 		}
 		if limited.N == 0 {
 			return errLongElement

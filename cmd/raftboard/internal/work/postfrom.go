@@ -93,7 +93,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 		defer stop()
 		go limitGarbage(posting)
 	}
-	file, err := a.readBacklog(f)
+	file, err := a.readBacklog(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func limitGarbage(ctx context.Context) {
 	}
 }
 
-func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
+func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.File, err error) {
 	switch {
 	case f.template == "":
 		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
@@ -209,7 +209,11 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 			a.console.Warn("note: the rows stay in memory (%v); set TMPDIR to a folder with room for them", cause)
 		})
 	}
+	f.read.Stopped = ctx.Err // a second Ctrl-C would leave the temporary copy of a workbook behind
 	file, err = backlogfile.Read(in, f.read)
+	if err != nil && ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	if fault, is := errors.AsType[*backlogfile.Error](err); is {
 		for _, note := range fault.Notes {
 			a.console.Warn("%s: %s", f.place(0), note)
