@@ -89,3 +89,17 @@ func TestFailedAttemptsAtTheBudgetLeaveTheReserveToResults(t *testing.T) {
 		t.Fatalf("%d of %d items were finished", done, posted)
 	}
 }
+
+func TestAHolderThatDeletesItsKeysStaysNearTheBudget(t *testing.T) {
+	t.Parallel()
+	r, send := holderOnFullBoard(t, state.Level4, true)
+	r.must(`board_set {name: "default" settings {history_versions: 1}}`)
+	for i := 0; send(fmt.Sprintf(`LOOP set {key: "results/ME/%d" value: "1"}`, i)).Outcome == boardpb.Outcome_OUTCOME_OK; i++ {
+		if got := send(fmt.Sprintf(`LOOP delete {key: "results/ME/%d"}`, i)); got.Outcome != boardpb.Outcome_OUTCOME_OK {
+			t.Fatal(got)
+		}
+		if r.used() > 2*r.budget().Bytes {
+			t.Fatalf("after %d keys, the cluster counts more than twice its budget", i)
+		}
+	}
+}

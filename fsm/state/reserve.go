@@ -7,9 +7,9 @@ import boardpb "raftboard/fsm/pb"
 // and a cluster could hold what no equal cluster restores. That allows no larger state than before, because the
 // cluster would have taken the same records in another order.
 const (
-	stateMemory      = historyMemory + pastOverhead*5/4       // an earlier state of a lease, with its live bytes
-	tombstoneMemory  = historyMemory + (entryOverhead+64)*5/4 // the version that deletes a key of ordinary length
-	shortEventMemory = 2 * eventMemory                        // a feed that keeps its length may trade these for longer ones
+	stateMemory      = historyMemory + pastOverhead*5/4 // an earlier state of a lease, with its live bytes
+	tombstoneMemory  = historyMemory                    // a delete adds only a replaced version, because a tombstone has no live bytes
+	shortEventMemory = 2 * eventMemory                  // a feed that keeps its length may trade these for longer ones
 
 	restoreMarginShare = 16 // a restore may go beyond the reserve by this fraction of the budget, for what it adds itself
 )
