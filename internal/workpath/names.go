@@ -21,21 +21,25 @@ func Names(dir, path string) []string {
 }
 
 // WithTargets takes paths from the top of the working directory's tree, and adds where in that tree their links lead.
+// If one command has no room for both, the targets take the place of the links.
 func WithTargets(paths []string) []string {
 	top, found := topFor("")
 	if !found {
 		return paths
 	}
-	all := slices.Clone(paths)
-	for _, path := range paths {
+	all, followed := slices.Clone(paths), slices.Clone(paths)
+	for i, path := range paths {
 		if !filepath.IsLocal(path) {
 			continue
 		}
 		full := filepath.Join(top, path)
 		target := targetOf(full)
 		if name, inTree := below(top, target); inTree && target != full && !slices.Contains(all, name) {
-			all = append(all, name)
+			all, followed[i] = append(all, name), name
 		}
+	}
+	if len(all) > PerCommand {
+		return followed
 	}
 	return all
 }

@@ -152,4 +152,7 @@ func TestAFileIsLockedUnderItsNameAndThatOfItsTarget(t *testing.T) {
 	if got := strings.Join(workpath.WithTargets([]string{"CLAUDE.md", "alias/b", "out/c", "./d"})[4:], " "); got != "AGENTS.md pkg/b" {
 		t.Errorf("the targets are %q", got)
 	}
+	if got := workpath.WithTargets(strings.Fields("alias/b" + strings.Repeat(" d", workpath.PerCommand-1))); len(got) != workpath.PerCommand || got[0] != "pkg/b" {
+		t.Errorf("a full command has %d paths, and begins with %s", len(got), got[0])
+	}
 }

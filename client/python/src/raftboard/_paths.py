@@ -9,12 +9,17 @@ from pathlib import Path, PurePath
 
 Paths = str | PurePath | Iterable[str | PurePath]
 
+_MAX_PATHS = 256
+
 
 def path_list(paths: Paths) -> list[str]:
     """A string is one path. A Path gets forward slashes, and accents are composed, so that all systems agree."""
     several = [paths] if isinstance(paths, str | PurePath) else paths
     names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
-    return [unicodedata.normalize("NFC", name) for name in names + _link_targets(names)]
+    targets = _link_targets(names)
+    if len(names) + len(targets) > _MAX_PATHS:  # One request has no room for both names.
+        names = [name for name in names if cleaned(name) not in targets]
+    return [unicodedata.normalize("NFC", name) for name in [*names, *targets.values()]]
 
 
 def cleaned(path: str) -> str:
@@ -22,18 +27,18 @@ def cleaned(path: str) -> str:
     return posixpath.normpath(path).replace("//", "/")
 
 
-def _link_targets(names: list[str]) -> list[str]:
+def _link_targets(names: list[str]) -> dict[str, str]:
     """Find where in the working directory's Git work tree the symbolic links among these paths lead."""
     if (top := _work_tree()) is None:
-        return []
-    targets = []
+        return {}
+    targets = {}
     for name in map(cleaned, names):
         if os.path.isabs(name) or name.startswith("../"):
             continue
         with suppress(ValueError, OSError):  # A path is any text, and a link may leave the tree.
             target = Path(os.path.realpath(top / name)).relative_to(top).as_posix()
             if target != name and target not in names:
-                targets.append(target)
+                targets[name] = target
     return targets
 
 

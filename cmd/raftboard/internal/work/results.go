@@ -94,6 +94,9 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	}
 	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
 	rows, spool := a.newResultRows(f), &resultSpool{memory: spoolMemory}
+	spool.records.NoDisk = func(cause error) {
+		a.console.Warn("note: the results stay in memory (%v); set TMPDIR to a folder with room for them", cause)
+	}
 	defer spool.close()
 	take := spool.add
 	if f.order == orderByKey && !rows.isDocument() && a.console.Out.Form != render.FormCSV {
