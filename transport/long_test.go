@@ -243,7 +243,7 @@ func TestAuthoritiesAndCertificatesAreExchangedWhileNoCallFails(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer member.Close()
+		defer func() { _ = member.Close() }()
 		var calls, fresh atomic.Int64
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan struct{}, 2)

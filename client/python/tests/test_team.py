@@ -54,6 +54,8 @@ def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeyp
         with bob.lock("AGENTS.md") as second:
             assert not second
     assert held(board) == []
+    with board.lock(["CLAUDE.md", *map(str, range(255))]) as full:
+        assert full.paths[-1] == "AGENTS.md"
 
 
 def test_a_block_that_was_not_entered_does_not_pass_for_a_grant(board, options):

@@ -139,12 +139,12 @@ func (s cellStyle) ofNumber(n float64) (found differences) {
 		shown, _ := strconv.ParseFloat(strconv.FormatFloat(n, format, digits, 64), 64)
 		return shown == n
 	}
-	switch {
-	case s.kind == "":
+	switch s.kind {
+	case "":
 		found.setIf(numberFormat, s.changesNumber || s.rounds && !survives('f', s.decimals) || math.Abs(n) < 1e15 && !survives('g', 15))
-	case s.kind == kindDuration:
+	case kindDuration:
 		found.setIf(partialDate, math.Abs(n) > lastDay)
-	case s.kind == kindTime:
+	case kindTime:
 		found.setIf(partialDate, n < 0 || n >= 1)
 	default:
 		const leapDay1900 = 60 // which only spreadsheets have
