@@ -171,7 +171,7 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	var notParked error
 	_, permanent := errors.AsType[permanentError](cause)
-	last := w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
+	last := w.isLast(lease)
 	if last || permanent {
 		notParked = w.insistWithReason(lease, cause, lease.Park)
 		if notParked == nil {

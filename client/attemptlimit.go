@@ -1,11 +1,14 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/nextstep"
+	"raftboard/internal/workerlimit"
 )
 
 // Permanent marks the error of a work function that would fail in the same way again. Board.Work then
@@ -47,6 +50,37 @@ func (w *worker) limitToSend() uint32 {
 		return 0
 	}
 	return w.opts.MaxAttempts
+}
+
+// isLast tells whether the worker parks the item if this attempt fails.
+func (w *worker) isLast(lease *Lease) bool {
+	return w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
+}
+
+// liftWorkerLimit keeps a worker's limit from parking an item that cmd releases. It ignores a refusal: either the
+// lease has ended, which cmd will hear, or the cluster is below feature level 3, where no lease has a limit.
+func (l *Loop) liftWorkerLimit(ctx context.Context, cmd *boardpb.Command) error {
+	for _, ref := range workerlimit.Released(cmd) {
+		if lease := l.onLastTry(ref); lease != nil {
+			lift := workerlimit.Lift(ref, time.Duration(lease.duration.Load()).Milliseconds())
+			lift.Loop = l.id
+			if _, err := l.b.submitKeyed(WithIdempotencyKey(ctx, ""), lift); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (l *Loop) onLastTry(ref *boardpb.LeaseRef) *Lease {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for lease := range l.leases {
+		if lease.lastTry.Load() && lease.Key() == ref.Key && lease.Generation() == ref.Generation {
+			return lease
+		}
+	}
+	return nil
 }
 
 // warnAfter is the failed attempt at which a worker says that it has no limit.

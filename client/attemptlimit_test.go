@@ -201,3 +201,19 @@ func TestAPanicThatLeavesWorkAbortsTheOtherSlots(t *testing.T) {
 		})
 	}
 }
+
+func TestAWorkersLimitParksForAFailureAndNotForARelease(t *testing.T) {
+	for _, level := range []uint32{2, 3, 4} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a")
+			_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				if l.Attempt() == 4 {
+					return client.Done{}, errors.New("broken")
+				}
+				_, err := l.Release(ctx)
+				return client.Done{}, err
+			}, "jobs/a 1 given back", "jobs/a 2 given back", "jobs/a 3 given back", "jobs/a 4 parked")
+			b.wantParked("jobs/a", "broken")
+		})
+	}
+}

@@ -1,14 +1,17 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/partway"
 	"raftboard/internal/planted"
 	wirepb "raftboard/transport/pb"
 )
@@ -64,7 +67,11 @@ const (
 // outcome is returned at once. The command must not be changed afterwards.
 func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	identity := cmd.IdempotencyKey != "" || (cmd.Loop != "" && cmd.Seq != 0)
-	return c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0})
+	ans, err := c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0})
+	if ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK || errors.Is(err, ErrUnknown) {
+		partway.Note(ctx, cmd)
+	}
+	return ans, err
 }
 
 // harmless commands may be repeated without an identity: doing them twice is doing them
@@ -93,6 +100,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	}
 	proposed := boardpb.Proposed_PROPOSED_NO
 	var last answer
+	var lost string             // what became of the last try that may have been done
 	var leaderless bool         // the last node asked was unreachable or knew no leader
 	var elected <-chan struct{} // closed if a leader was elected since the last try began
 	for n := 0; ; n++ {
@@ -102,7 +110,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			defer cancel()
 		}
 		if err := c.mayTry(ctx); err != nil {
-			return c.givenUp(last, proposed, err)
+			return c.givenUp(last, proposed, lost, err)
 		}
 		ep, healthy, next := c.routes.pickUntilElection(req.want)
 		if n > 0 && (!healthy || last.wait > 0) {
@@ -111,7 +119,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 				pause = min(pause, c.cfg.NoLeader-time.Since(start)) // one more try, then the end
 			}
 			if err := c.restUntil(ctx, pause, elected); err != nil {
-				return c.givenUp(last, proposed, err)
+				return c.givenUp(last, proposed, lost, err)
 			}
 			ep, _, next = c.routes.pickUntilElection(req.want)
 		}
@@ -140,6 +148,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		}
 		last = ans
 		if v == unknown && req.read == nil {
+			lost = ans.from + ": " + cmp.Or(ans.result.GetMessage(), fmt.Sprint(err))
 			if !planted.Bug("M13") { // the bug: what nobody knows is reported as not done
 				proposed = boardpb.Proposed_PROPOSED_UNKNOWN
 			}
@@ -154,7 +163,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		}
 		leaderless = v == notDone && !ans.led // with a leader it is only busy
 		if !own && leaderless && time.Since(start) >= c.cfg.NoLeader {
-			return c.givenUp(last, proposed, nil)
+			return c.givenUp(last, proposed, lost, nil)
 		}
 	}
 }
@@ -178,9 +187,13 @@ func (c *Client) mayTry(ctx context.Context) error {
 
 // givenUp is the error of a call whose tries all failed. What a node said of itself (too
 // many requests, a revision it has not reached) is passed on; else each endpoint's last
-// cause is named. Once a try may have been done, the whole call is unknown.
-func (c *Client) givenUp(last answer, proposed boardpb.Proposed, cause error) (answer, error) {
-	if res := last.result; res != nil && res.Code != boardpb.Code_CODE_UNAVAILABLE && proposed == boardpb.Proposed_PROPOSED_NO {
+// cause is named. Once a try may have been done, the whole call is unknown. It then tells of
+// that try, because what the later ones were answered says that nothing was done.
+func (c *Client) givenUp(last answer, proposed boardpb.Proposed, lost string, cause error) (answer, error) {
+	if proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
+		return answer{}, unanswered(proposed, cause, "no node gave an answer, so the outcome is unknown: %s", lost)
+	}
+	if res := last.result; res != nil && res.Code != boardpb.Code_CODE_UNAVAILABLE {
 		return answer{}, &Error{Result: res, cause: cause}
 	}
 	return answer{}, c.routes.unheard(proposed, cause, "no node gave an answer")

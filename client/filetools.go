@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
 	"raftboard/internal/stepkey"
@@ -170,7 +172,18 @@ func memWait(ctx context.Context, box toolbox, in waitInput) (*Observation, erro
 	if in.Path != "" {
 		op.Watch = append(op.Watch, in.Path)
 	}
-	return ofFile(box.w.Do(ctx, &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
+	wait := func(resume bool) (*boardpb.Result, error) {
+		sent := proto.CloneOf(op)
+		sent.Resume = resume
+		return box.w.Do(ctx, &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: sent}})
+	}
+	// The board knows which files a loop has viewed. For the rest, it must go on from the last wait.
+	resume := slices.ContainsFunc(op.Watch, func(watched string) bool { return strings.Contains(watched, ":") })
+	r, err := wait(resume)
+	if resume && (errors.Is(err, ErrNotActive) || errors.Is(err, ErrRequestIDReused)) { // feature level 1, or an older node had the first try
+		r, err = wait(false)
+	}
+	return ofFile(r, err)
 }
 
 // ofFile passes on the board's own words, and leaves it to use to word what was not done.

@@ -48,6 +48,7 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 type InboxOptions struct {
 	Name      string        // another name's inbox
 	After     *uint64       // a message, instead of the read position
+	ReadAhead *[]uint64     // with After: messages to leave out, as NewsAnswer.ReadAhead lists them
 	Limit     uint32        // 0: 20; at most 200
 	Wait      time.Duration // how long to wait if there is none
 	AnswersTo uint64        // instead: what others have answered to this message
@@ -61,9 +62,17 @@ type InboxOptions struct {
 func (b *Board) Inbox(ctx context.Context, opts InboxOptions) (*wirepb.InboxAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Inbox{Inbox: &wirepb.InboxQuery{Name: opts.Name, After: opts.After,
-			Limit: opts.Limit, WaitMs: waitMs, AnswersTo: opts.AnswersTo, Questions: opts.Questions, Loop: opts.Loop}}}
+			Limit: opts.Limit, WaitMs: waitMs, AnswersTo: opts.AnswersTo, Questions: opts.Questions, Loop: opts.Loop, ReadAhead: listOf(opts.ReadAhead)}}}
 	}, func(resp *wirepb.ReadResponse) bool { return len(resp.GetInbox().GetRows()) > 0 })
 	return resp.GetInbox(), at, err
+}
+
+// listOf reads a list of the options, which hold a pointer so that programs can go on comparing them.
+func listOf(messages *[]uint64) []uint64 {
+	if messages == nil {
+		return nil
+	}
+	return *messages
 }
 
 // MarkRead moves the read positions of the caller's name: that of the inbox to a message, and that of the news to
@@ -77,6 +86,7 @@ func (w writes) MarkRead(ctx context.Context, throughMessage, throughRev uint64)
 type NewsOptions struct {
 	AfterRev     *uint64       // instead of the read position of the news
 	AfterMessage *uint64       // instead of that of the inbox
+	ReadAhead    *[]uint64     // with AfterMessage, as in InboxOptions
 	Loop         string        // whose lost leases and locks to report
 	Wait         time.Duration // how long to wait for fresh news
 }
@@ -86,7 +96,7 @@ type NewsOptions struct {
 func (b *Board) News(ctx context.Context, opts NewsOptions) (*wirepb.NewsAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_News{News: &wirepb.NewsQuery{AfterRev: opts.AfterRev,
-			AfterMessage: opts.AfterMessage, Loop: opts.Loop, WaitMs: waitMs}}}
+			AfterMessage: opts.AfterMessage, ReadAhead: listOf(opts.ReadAhead), Loop: opts.Loop, WaitMs: waitMs}}}
 	}, func(resp *wirepb.ReadResponse) bool { return resp.GetNews().GetFresh() })
 	return resp.GetNews(), at, err
 }

@@ -39,6 +39,7 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		return answer{}, unanswered(boardpb.Proposed_PROPOSED_NO, err, "the request ended before this call began")
 	}
 	cmd, uncertain := req.apply.GetCommand(), false
+	var lost string // what the last try that may have been done was answered
 	for n := 0; ; n++ {
 		var ans answer
 		var until time.Time
@@ -62,7 +63,9 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		}
 		switch res.GetCode() {
 		case boardpb.Code_CODE_UNAVAILABLE:
-			uncertain = uncertain || cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN
+			if cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
+				uncertain, lost = true, res.Message
+			}
 			// A try that the deadline cuts short would turn "not done" into "unknown".
 			if (req.repeat || !uncertain) && time.Until(until) > time.Second && c.rest(ctx, backoff(n, shortestTry, time.Second/2)) == nil {
 				left = time.Until(until)
@@ -76,7 +79,10 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		}
 		cause := cmp.Or(cutShort, ctx.Err())
 		if uncertain {
-			return answer{}, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, cause, "%s", res.Message)
+			if res.Code != boardpb.Code_CODE_UNAVAILABLE {
+				lost += "; then: " + res.Message
+			}
+			return answer{}, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, cause, "the outcome is unknown: %s", lost)
 		}
 		return answer{}, &Error{Result: res, cause: cause}
 	}

@@ -30,6 +30,7 @@ type Lease struct {
 	work      context.Context // that the claim was made with
 	watch     *workWatch      // nil if work cannot end
 	inDoubt   atomic.Bool     // it may have ended without the board saying so
+	lastTry   atomic.Bool     // it has reached the attempt limit of the worker that claimed it
 	grantedAt time.Time
 	timeLimit time.Duration // that the claim asked for
 
@@ -172,7 +173,7 @@ func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duratio
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
-// Release gives the item back, and the attempt counts.
+// Release gives the item back, and the attempt counts. WorkOptions.MaxAttempts does not park the item for it.
 //
 // Deprecated: Use [Lease.GiveBack], which does not use up an attempt, or [Lease.Fail] if the attempt should count.
 func (l *Lease) Release(ctx context.Context) (*boardpb.Result, error) {

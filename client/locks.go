@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/partway"
 	"raftboard/internal/workpath"
 	wirepb "raftboard/transport/pb"
 )
@@ -161,11 +162,12 @@ func (o UnlockOptions) ends(paths []string, lease *Lease) bool {
 // lists the first few.
 func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
 	paths = opts.names(paths)
+	ctx = partway.Track(ctx)
 	for ended := uint64(0); ; {
 		op := &boardpb.UnlockPaths{Paths: paths, Generation: opts.Generation, Force: opts.Force}
 		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: op}})
 		if err != nil || res.Tally == nil {
-			return res, err
+			return res, ofAllSteps(ctx, err)
 		}
 		res.Tally.Changed += ended
 		if ended = res.Tally.Changed; res.Next == 0 || stringFrom(ctx, identityKey) != "" { // one key is one command

@@ -141,6 +141,9 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 // go what the command was granted.
 func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	cmd.Loop = l.id
+	if err := l.liftWorkerLimit(ctx, cmd); err != nil {
+		return answer{}, err
+	}
 	if waitOf(cmd) > 0 {
 		ans, err := l.await(ctx, cmd, true, nil)
 		if err == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/partway"
 	"raftboard/internal/stepkey"
 )
 
@@ -36,6 +37,7 @@ type Steered struct {
 	Held       uint64 // leases that Cancel ended, or items that Edit left alone because they are held
 	Forbidden  uint64 // items that the caller may not change
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, or would wait for themselves
+	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
 }
 
 // CancelOptions are the options of Cancel.
@@ -118,19 +120,21 @@ func keyList(keys *[]string) *boardpb.KeyList {
 
 // steer sends the steps of one operation. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
+	ctx = partway.Track(ctx)
 	from, upToRev := "", items.UpToRev
 	for rest := withoutRepeats(items.Keys); ; {
 		part := rest[:min(len(rest), maxSelectedKeys)]
 		res, err := requireOK(b.Do(ctx, command(&boardpb.Selection{Pattern: items.Pattern, Keys: slices.Sorted(slices.Values(part)),
 			Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun})))
 		if err != nil {
-			return total, err
+			return total, ofAllSteps(ctx, err)
 		}
 		tally := res.GetTally()
 		total.Changed += tally.GetChanged()
 		total.Dependents += tally.GetDependents()
 		total.Held += tally.GetHeld()
 		total.Forbidden += tally.GetForbidden()
+		total.Done += tally.GetDone()
 		total.Skipped += tally.GetSkipped()
 		if items.Progress != nil {
 			items.Progress(total)

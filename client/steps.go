@@ -2,15 +2,17 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/partway"
 )
 
 // withLoop runs a job of many commands under a loop of its own, so that each command takes effect
 // once without using up idempotency keys.
 func (b *Board) withLoop(ctx context.Context, label string, job func(context.Context, *Loop) error) error {
-	ctx = WithIdempotencyKey(ctx, "") // one key cannot identify several commands
+	ctx = WithIdempotencyKey(partway.Track(ctx), "") // one key cannot identify several commands
 	loop, err := b.OpenLoop(ctx, LoopOptions{Label: label})
 	if err != nil {
 		return err
@@ -20,7 +22,17 @@ func (b *Board) withLoop(ctx context.Context, label string, job func(context.Con
 		defer cancel()
 		_ = loop.Close(ctx) // the loop holds nothing, and it expires by itself
 	}()
-	return job(ctx, loop)
+	return ofAllSteps(ctx, job(ctx, loop))
+}
+
+// ofAllSteps makes the error of one step true of the operation that ctx tracks.
+func ofAllSteps(ctx context.Context, err error) error {
+	if refused, is := errors.AsType[*Error](err); is {
+		if res := partway.Correct(ctx, refused.Result); res != refused.Result {
+			return &Error{Result: res, cause: refused.cause}
+		}
+	}
+	return err
 }
 
 // requireOK turns an outcome other than ok, such as a hook's objection, into an error, because

@@ -241,6 +241,10 @@ func (t toolbox) aboutItem(ctx context.Context, key string, shown uint64) (text 
 	l := page.Leases[0].Lease
 	if l.State == boardpb.LeaseState_LEASE_STATE_DONE {
 		text = fmt.Sprintf("\nThis item is done by %s, result: %s.", l.Owner, cmp.Or(l.ResultRef, "none"))
+		if len(l.Previous) > 0 && l.Previous[0].InputRef != "" {
+			text += fmt.Sprintf(" That was made from the task %s. The task was then edited to %s@%d, which nobody has worked on.",
+				l.Previous[0].InputRef, key, l.PostedVersion)
+		}
 	}
 	if l.PostedVersion == 0 || l.PostedVersion >= shown {
 		return text

@@ -71,6 +71,9 @@ func (w *worker) attemptTogether(leases []*Lease) {
 			w.attemptsEnded(w.endAll(leases, func(i int) Attempt { return w.abandon(leases[i]) }))
 		}
 	}()
+	for _, lease := range leases {
+		lease.lastTry.Store(w.isLast(lease))
+	}
 	results, err := w.batch.fn(ctx, slices.Clone(leases))
 	returned = true
 	results = w.resultsFor(leases, results, err)

@@ -28,7 +28,7 @@ type WorkOptions struct {
 	UntilEmpty bool
 	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
 	// namespace's max_attempts parks items. From feature level 3 on, the board also parks the item
-	// if that attempt ends in another way, such as by the death of this process.
+	// if that attempt ends in another way, such as by the death of this process, but not if the function releases the item.
 	MaxAttempts uint32
 	// TimeLimit fails an attempt that takes longer, and ends its function's context with ErrTimeLimit. The board
 	// frees the item even if the function never returns. 0 is no limit. It needs feature level 3.
@@ -304,6 +304,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 			w.attemptEnded(w.abandon(lease))
 		}
 	}()
+	lease.lastTry.Store(w.isLast(lease))
 	done, err := w.fn(ctx, lease)
 	returned = true
 	return w.finish(holding, lease, done, err)

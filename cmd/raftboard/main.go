@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
+	"raftboard/internal/partway"
 	"raftboard/internal/release"
 )
 
@@ -37,7 +38,7 @@ func realMain() int {
 
 // run executes one command line. What went wrong has been said on stderr when it returns.
 func run(ctx context.Context, args []string) error {
-	ctx, end := context.WithCancel(ctx)
+	ctx, end := context.WithCancel(partway.Track(ctx))
 	defer end()
 	a := newApp()
 	root := a.root()

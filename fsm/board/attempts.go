@@ -73,7 +73,7 @@ func postpone(x *state.Txn, l *boardpb.Lease, ms int64) *boardpb.Result {
 	}
 	// A run of these must not push the failures and the partial work of real attempts out of the list.
 	for i := len(l.Previous) - 1; i >= 0 && len(l.Previous) == state.MaxPrevious; i-- {
-		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs) == 0 {
+		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs)+len(p.OutdatedRefs) == 0 {
 			l = x.CloneLease(l)
 			l.Previous = slices.Concat(l.Previous[:i], l.Previous[i+1:])
 		}

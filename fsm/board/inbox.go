@@ -10,20 +10,31 @@ import (
 )
 
 // constant: the operation that moves read positions.
-var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead})
+var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
+	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages()) > 0 }})
+
+const fieldReadAhead = "messages"
 
 // markRead takes no rev, so that reading news is no news.
 func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
-	if o.ThroughMessage >= x.NextSequence() { // it would hide messages that are still to come
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(o.ThroughMessage)}
+	last := slices.Max(append([]uint64{o.ThroughMessage}, o.Messages...))
+	if last >= x.NextSequence() { // it would hide messages that are still to come
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(last)}
+	}
+	ahead := x.ReadAheadWith(Caller(x), o.ThroughMessage, o.Messages)
+	if len(ahead) > state.MaxPresent {
+		return &boardpb.Result{Code: boardpb.Code_CODE_PRESENT_SET_OVERFLOW, Field: fieldReadAhead, Got: uint64(len(ahead)), Limit: state.MaxPresent}
 	}
 	rev := min(o.ThroughRev, x.Head())
-	if bytes := x.ReadPositionBytes(Caller(x), o.ThroughMessage, rev); bytes > 0 {
+	if bytes := x.ReadPositionBytes(Caller(x), last, rev); bytes > 0 {
 		if r := RoomFor(x, "", bytes); r != nil {
 			return r
 		}
 	}
 	x.MarkRead(Caller(x), o.ThroughMessage, rev)
+	if x.AtLevel(state.Level4) {
+		x.PutReadAhead(Caller(x), ahead)
+	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -64,6 +65,7 @@ func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease,
 		return nil, r
 	}
 	poster, replaced := Poster(x, l), inputOf(x, l)
+	replacedVersion, differs := state.PostedVersion(l, x.Key(l.Key)), !bytes.Equal(replaced.GetValue(), value)
 	r := store(x, x.Space(l.Key), write{key: l.Key, value: value}, nil, false)
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, r
@@ -71,6 +73,9 @@ func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease,
 	next := x.CloneLease(x.Lease(l.Key))
 	if next.PostedVersion, next.Poster = r.Version, ""; poster != Caller(x) {
 		next.Poster = poster
+	}
+	if differs && x.AtLevel(state.Level4) {
+		pairWithInput(next, refOf(l.Key, replacedVersion))
 	}
 	if replaced != nil { // a restore counts the delay from the input's wall time
 		next.DelayMs = max(0, next.DelayMs-max(0, x.Wall()-replaced.WallMs))

@@ -161,6 +161,9 @@ func explainShown(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_DIGEST_REGRESSED:
 		return fmt.Sprintf("%s stands for messages %d to %d, and this would hide it without standing for more", r.Key, r.Got, r.Limit), "take up all of that part, and more"
 	case boardpb.Code_CODE_PRESENT_SET_OVERFLOW:
+		if r.Field == fieldReadAhead {
+			return fmt.Sprintf("%d messages were read ahead of an unread one, at most %d", r.Got, r.Limit), "read the earlier messages first: {inbox}"
+		}
 		return fmt.Sprintf("%d messages that are known behind a watermark, at most %d", r.Got, r.Limit), "commit a delta first: it takes up what is known"
 	}
 	return fmt.Sprintf("%d conversations of one participant, at most %d", r.Got, r.Limit), "drop one that is over: {transcript-drop}"

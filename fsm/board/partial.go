@@ -25,6 +25,9 @@ func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 		next.Previous = slices.Clone(l.Previous)
 		next.Previous[i] = state.ClonePrevious(l.Previous[i])
 		refs, omitted = &next.Previous[i].PartialRefs, &next.Previous[i].PartialOmitted
+		if next.Previous[i].InputRef != "" {
+			refs = &next.Previous[i].OutdatedRefs
+		}
 	}
 	switch {
 	case x.AtLevel(state.Level2):

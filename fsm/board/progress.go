@@ -88,6 +88,9 @@ type Finished struct {
 
 func finished(b *state.Board, l *boardpb.Lease) Finished {
 	item := Finished{Lease: l, Input: inputOf(b, l), Result: b.EntryByRef(l.ResultRef)}
+	if ref := state.ReplacedInput(l); ref != "" && l.State == done {
+		item.Input = b.EntryByRef(ref)
+	}
 	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil
 	if item.Input.GetKey() == item.Result.GetKey() && item.Input.GetVersion() == item.Result.GetVersion() {
 		item.Input = nil // it was claimed without having been posted

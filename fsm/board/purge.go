@@ -162,7 +162,7 @@ const reasonPurged = "purged"
 func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
 	refs := []string{l.ResultRef, l.Retried.GetResultRef()}
 	for _, p := range l.Previous {
-		refs = append(refs, p.PartialRefs...)
+		refs = append(append(refs, p.PartialRefs...), p.OutdatedRefs...)
 	}
 	stays := func(e *boardpb.Entry) bool { return e.Keep || e.ForClaim.GetKey() != l.Key }
 	for _, ref := range refs {

@@ -95,9 +95,10 @@ func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 	switch {
 	case l.State == done && l.Posted:
-		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.ResultRef, Worker: l.Owner, Rev: x.Rev()}
+		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.ResultRef, Worker: l.Owner, Rev: x.Rev(), InputRef: state.ReplacedInput(l)}
 	case note != "":
-		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.Retried.GetResultRef(), Worker: l.Retried.GetWorker(), Rev: l.Retried.GetRev()}
+		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.Retried.GetResultRef(), Worker: l.Retried.GetWorker(), Rev: l.Retried.GetRev(),
+			InputRef: l.Retried.GetInputRef()}
 	}
 	return l.Retried
 }

@@ -72,7 +72,17 @@ func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
 }
 
 // FailureOf says why the last attempt at an unfinished item did not finish it, or is empty.
-func FailureOf(l *boardpb.Lease) string {
+func FailureOf(l *boardpb.Lease) string { return WithReplacedInput(l, lastReason(l)) }
+
+// WithReplacedInput keeps the reason of a failure from being read as that of an input which was edited in since.
+func WithReplacedInput(l *boardpb.Lease, reason string) string {
+	if ref := state.ReplacedInput(l); ref != "" && reason != "" && !l.Cancelled {
+		return reason + " (with the earlier input " + ref + ")"
+	}
+	return reason
+}
+
+func lastReason(l *boardpb.Lease) string {
 	cause, reason := l.EndedBy, l.Reason
 	if l.State == held && len(l.Previous) > 0 {
 		cause, reason = l.Previous[0].EndedBy, l.Previous[0].Reason

@@ -25,7 +25,7 @@ func itemsOp[O interface {
 	proto.Message
 	GetItems() *boardpb.Selection
 }](op operation[O]) *descriptor {
-	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallTally
+	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallSteered
 	op.keys = func(o O) []string { return selected(o.GetItems()) } // a pattern names no lease
 	if op.reach == nil {
 		op.reach = func(o O) Reach { return Reach{Keys: selected(o.GetItems())} }
@@ -118,4 +118,12 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 		return bad("time_limit_ms", "%d ms; give 0 for no limit, or at most %d (366 days)", ms, int64(state.MaxDelayMs))
 	}
 	return nil
+}
+
+// recallSteered finds the count of done items beside the list of numbers, which a node of feature level 3 that
+// restores a backup could not read if it were longer.
+func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	if recallTally(x, k, r); r.Tally != nil {
+		r.Tally.Done, r.Limit = k.Number, 0
+	}
 }

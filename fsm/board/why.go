@@ -128,6 +128,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
+	rows = append(rows, whyEdited(l)...)
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}

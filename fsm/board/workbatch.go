@@ -240,7 +240,8 @@ func itemBytes(r *boardpb.Result) int {
 	n := len(r.Value) + len(r.Retried.GetNote())
 	for _, p := range r.Previous {
 		n += perPart + len(p.Reason)
-		for _, ref := range p.PartialRefs {
+		n += len(p.InputRef)
+		for _, ref := range slices.Concat(p.PartialRefs, p.OutdatedRefs) {
 			n += len(ref)
 		}
 	}

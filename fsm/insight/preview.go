@@ -43,7 +43,7 @@ func decodeEscapes(run string) (text string) {
 // if there is no error.
 func ErrorPreview(l *boardpb.Lease) Preview {
 	if f, failed := lastFailure(l); failed {
-		return endOf(f.reason)
+		return endOf(board.WithReplacedInput(l, f.reason))
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD { // FailureOf would tell of the time before a retry
 		return Preview{}

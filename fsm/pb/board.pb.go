@@ -7405,6 +7405,7 @@ type Retried struct {
 	ResultRef     string                 `protobuf:"bytes,3,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the result that was sent back, as key@version
 	Worker        string                 `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`                        // who had completed the item
 	Rev           uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`                             // of the retry, if it sent a result back
+	InputRef      string                 `protobuf:"bytes,6,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`    // the input of that result, if an edit has replaced it (feature level 4)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7472,6 +7473,13 @@ func (x *Retried) GetRev() uint64 {
 		return x.Rev
 	}
 	return 0
+}
+
+func (x *Retried) GetInputRef() string {
+	if x != nil {
+		return x.InputRef
+	}
+	return ""
 }
 
 // LockPaths gives paths to the calling loop, all or none. A path covers what is below it, and "." covers everything.
@@ -9893,8 +9901,11 @@ type Previous struct {
 	EndedTMs       int64                  `protobuf:"varint,7,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"`
 	EndedWallMs    int64                  `protobuf:"varint,8,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
 	PartialOmitted uint32                 `protobuf:"varint,9,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"` // older keys that partial_refs leaves out (feature level 2)
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Feature level 4.
+	InputRef      string   `protobuf:"bytes,10,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`             // the input of this attempt, as key@version, if an edit has replaced it since
+	OutdatedRefs  []string `protobuf:"bytes,11,rep,name=outdated_refs,json=outdatedRefs,proto3" json:"outdated_refs,omitempty"` // with input_ref: its partial work, which partial_refs then leaves out
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Previous) Reset() {
@@ -9988,6 +9999,20 @@ func (x *Previous) GetPartialOmitted() uint32 {
 		return x.PartialOmitted
 	}
 	return 0
+}
+
+func (x *Previous) GetInputRef() string {
+	if x != nil {
+		return x.InputRef
+	}
+	return ""
+}
+
+func (x *Previous) GetOutdatedRefs() []string {
+	if x != nil {
+		return x.OutdatedRefs
+	}
+	return nil
 }
 
 // Lease is the record of a leased key: it is never deleted, so its generation never returns.
@@ -12995,6 +13020,7 @@ type Tally struct {
 	Held           uint64                 `protobuf:"varint,12,opt,name=held,proto3" json:"held,omitempty"`             // cancel: leases that it ended; edit: items that stay as they are because they are held
 	Forbidden      uint64                 `protobuf:"varint,13,opt,name=forbidden,proto3" json:"forbidden,omitempty"`   // items that stay as they are because the caller may not change them
 	Skipped        uint64                 `protobuf:"varint,14,opt,name=skipped,proto3" json:"skipped,omitempty"`       // retry: items that have lost their input or a prerequisite, or would wait for themselves
+	Done           uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`             // edit: changed items that are done, and run again only after a retry (feature level 4)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -13123,6 +13149,13 @@ func (x *Tally) GetForbidden() uint64 {
 func (x *Tally) GetSkipped() uint64 {
 	if x != nil {
 		return x.Skipped
+	}
+	return 0
+}
+
+func (x *Tally) GetDone() uint64 {
+	if x != nil {
+		return x.Done
 	}
 	return 0
 }
@@ -15545,14 +15578,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x03(\v2\x1a.raftboard.board.v1.GrantsR\x06grants\"1\n" +
 	"\x06Grants\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"v\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\x93\x01\n" +
 	"\aRetried\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x1d\n" +
 	"\n" +
 	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x10\n" +
-	"\x03rev\x18\x05 \x01(\x04R\x03rev\"\xab\x01\n" +
+	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1b\n" +
+	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xab\x01\n" +
 	"\tLockPaths\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -15809,7 +15843,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xb2\x02\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xf4\x02\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -15822,7 +15856,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
 	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
-	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xbb\f\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\x12\x1b\n" +
+	"\tinput_ref\x18\n" +
+	" \x01(\tR\binputRef\x12#\n" +
+	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\"\xbb\f\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -16200,7 +16237,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\x9e\x03\n" +
+	"_failed_op\"\xb2\x03\n" +
 	"\x05Tally\x12\x16\n" +
 	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
@@ -16218,7 +16255,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"dependents\x12\x12\n" +
 	"\x04held\x18\f \x01(\x04R\x04held\x12\x1c\n" +
 	"\tforbidden\x18\r \x01(\x04R\tforbidden\x12\x18\n" +
-	"\askipped\x18\x0e \x01(\x04R\askipped\"O\n" +
+	"\askipped\x18\x0e \x01(\x04R\askipped\x12\x12\n" +
+	"\x04done\x18\x0f \x01(\x04R\x04done\"O\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +

@@ -656,6 +656,7 @@ type MarkRead struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	ThroughMessage uint64                 `protobuf:"varint,1,opt,name=through_message,json=throughMessage,proto3" json:"through_message,omitempty"` // of the inbox
 	ThroughRev     uint64                 `protobuf:"varint,2,opt,name=through_rev,json=throughRev,proto3" json:"through_rev,omitempty"`             // of the news
+	Messages       []uint64               `protobuf:"varint,3,rep,packed,name=messages,proto3" json:"messages,omitempty"`                            // single messages that were read ahead of the position; at most 64 (feature level 4)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -702,6 +703,13 @@ func (x *MarkRead) GetThroughRev() uint64 {
 		return x.ThroughRev
 	}
 	return 0
+}
+
+func (x *MarkRead) GetMessages() []uint64 {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
 }
 
 // Message is never changed.
@@ -1609,11 +1617,12 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x02to\x18\n" +
 	" \x03(\tR\x02to\x12&\n" +
 	"\x0fon_parents_desk\x18\v \x01(\bR\ronParentsDeskB\a\n" +
-	"\x05under\"T\n" +
+	"\x05under\"p\n" +
 	"\bMarkRead\x12'\n" +
 	"\x0fthrough_message\x18\x01 \x01(\x04R\x0ethroughMessage\x12\x1f\n" +
 	"\vthrough_rev\x18\x02 \x01(\x04R\n" +
-	"throughRev\"\xab\x03\n" +
+	"throughRev\x12\x1a\n" +
+	"\bmessages\x18\x03 \x03(\x04R\bmessages\"\xab\x03\n" +
 	"\aMessage\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x16\n" +
 	"\x06parent\x18\x02 \x01(\x04R\x06parent\x122\n" +

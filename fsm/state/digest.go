@@ -220,6 +220,21 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 			e.u64(uint64(p.PartialOmitted))
 		}
 	}
+	e.writeReplacedInputs(v)
+}
+
+// Fields of nested messages have no number in a Lease, so they borrow those of fields that are written without one.
+const attemptInputTag, retriedInputTag = 21, 17
+
+func (e *encoder) writeReplacedInputs(v *boardpb.Lease) {
+	for i, p := range v.Previous {
+		if p.InputRef != "" || len(p.OutdatedRefs) > 0 {
+			e.added(attemptInputTag, uint64(i+1))
+			e.str(p.InputRef)
+			e.strs(p.OutdatedRefs)
+		}
+	}
+	e.textField(retriedInputTag, v.Retried.GetInputRef())
 }
 
 func (e *encoder) writeSteering(v *boardpb.Lease) {

@@ -130,6 +130,27 @@ func (b *Board) ReadPositions(name string) (message, rev uint64) {
 	return inbox.GetSequence(), news.GetVersion()
 }
 
+// ReadAhead lists the messages behind its read position that a name has read. Do not change the list.
+func (b *Board) ReadAhead(name string) []uint64 {
+	inbox, _ := watermarkTable.in(b.published).get(watermarkKey(inboxReader, name, 0), b.at)
+	return inbox.GetPresentAbove()
+}
+
+// ReadAheadWith is what that list becomes if the name reads through one message, and reads some others.
+func (x *Txn) ReadAheadWith(name string, through uint64, others []uint64) []uint64 {
+	inbox := x.Watermark(inboxReader, name, 0)
+	ahead := slices.DeleteFunc(slices.Concat(inbox.GetPresentAbove(), others), func(n uint64) bool { return n <= max(through, inbox.GetSequence()) })
+	slices.Sort(ahead)
+	return slices.Compact(ahead)
+}
+
+// PutReadAhead replaces that list.
+func (x *Txn) PutReadAhead(name string, ahead []uint64) {
+	if inbox := x.Watermark(inboxReader, name, 0); !slices.Equal(inbox.GetPresentAbove(), ahead) {
+		x.PutWatermark(&boardpb.Watermark{Principal: inboxReader, Desk: name, Sequence: inbox.GetSequence(), PresentAbove: slices.Clone(ahead)})
+	}
+}
+
 // ReadPositionBytes is the room that MarkRead needs for positions that a name does not have yet.
 func (x *Txn) ReadPositionBytes(name string, message, rev uint64) (bytes uint64) {
 	if message > 0 && x.Watermark(inboxReader, name, 0) == nil {

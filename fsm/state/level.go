@@ -111,6 +111,9 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"RemovedGroup":   5,
 	"SnapshotRecord": 75,
 	"RestorePart":    6,
+	"Previous":       10,
+	"Retried":        6,
+	"MarkRead":       3,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

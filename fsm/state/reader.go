@@ -153,6 +153,20 @@ func (r *reader) lease(l *boardpb.Lease) {
 			r.fail()
 		}
 	}
+	r.replacedInputs(l)
+}
+
+func (r *reader) replacedInputs(l *boardpb.Lease) {
+	for r.has(attemptInputTag) {
+		if i := r.u64() - 1; i < uint64(len(l.Previous)) {
+			l.Previous[i].InputRef, l.Previous[i].OutdatedRefs = r.str(), r.strs()
+		} else {
+			r.fail()
+		}
+	}
+	if l.Retried != nil && r.has(retriedInputTag) {
+		l.Retried.InputRef = r.str()
+	}
 }
 
 func (r *reader) steering(l *boardpb.Lease) {

@@ -43,14 +43,14 @@ func (s *sharing) large(record *large) {
 	l.Needs, l.After, l.PartialRefs = s.list(l.Needs), s.list(l.After), s.list(l.PartialRefs)
 	l.Previous = sharedMessages(s, s.attempts, l.Previous, func(p *boardpb.Previous) *boardpb.Previous {
 		p = ClonePrevious(p)
-		s.text(&p.Owner, &p.Loop, &p.Reason)
-		p.PartialRefs = s.list(p.PartialRefs)
+		s.text(&p.Owner, &p.Loop, &p.Reason, &p.InputRef)
+		p.PartialRefs, p.OutdatedRefs = s.list(p.PartialRefs), s.list(p.OutdatedRefs)
 		return p
 	})
 	if l.Retried != nil {
 		l.Retried = sharedMessage(s, l.Retried, func(r *boardpb.Retried) *boardpb.Retried {
 			r = proto.CloneOf(r)
-			s.text(&r.By, &r.Note, &r.ResultRef, &r.Worker)
+			s.text(&r.By, &r.Note, &r.ResultRef, &r.Worker, &r.InputRef)
 			return r
 		})
 	}

@@ -27,24 +27,38 @@ func (e *encoder) spared(board string, v *boardpb.Entry) Sum {
 	return e.sum()
 }
 
-// namedRefs are the refs of an item's result, or of its partial work and the result that was sent back.
+// namedRefs are the refs of an item's result, or of its partial work and the result that was sent back, and of the
+// replaced inputs that these were made from.
 // A free key that nobody posted names nothing,
 // since a full board may forget its whole record. room saves an allocation.
 func namedRefs(l *boardpb.Lease, room *[1]string) []string {
 	switch {
-	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE, isDone(l) && l.ResultRef == "":
+	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE:
 		return nil
 	case isDone(l):
-		return append(room[:0], l.ResultRef)
+		return withRef(withRef(room[:0], l.ResultRef), ReplacedInput(l))
 	}
-	refs := slices.Clip(l.PartialRefs)
-	if earlier := l.Retried.GetResultRef(); earlier != "" {
-		refs = append(refs, earlier)
-	}
+	refs := withRef(withRef(slices.Clip(l.PartialRefs), l.Retried.GetResultRef()), l.Retried.GetInputRef())
 	for _, p := range l.Previous {
 		refs = append(refs, p.PartialRefs...)
+		refs = withRef(append(refs, p.OutdatedRefs...), p.InputRef)
 	}
 	return refs
+}
+
+func withRef(refs []string, ref string) []string {
+	if ref == "" {
+		return refs
+	}
+	return append(refs, ref)
+}
+
+// ReplacedInput is the ref of the input of an item's last ended attempt, or "" unless an edit has replaced that input.
+func ReplacedInput(l *boardpb.Lease) string {
+	if len(l.GetPrevious()) == 0 {
+		return ""
+	}
+	return l.Previous[0].InputRef
 }
 
 func splitRef(ref string) (key string, version uint64) {
@@ -255,7 +269,8 @@ func (b *Board) needNamed(l *boardpb.Lease) {
 		return
 	}
 	if input := PostedVersion(l, b.Key(l.Key)); input != PostedVersion(now, today.Key(l.Key)) && lost(l.Key, input) ||
-		l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) {
+		l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) ||
+		isDone(l) && ReplacedInput(l) != ReplacedInput(now) && lost(splitRef(ReplacedInput(l))) {
 		b.past.miss(now.Rev)
 	}
 }

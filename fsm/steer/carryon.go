@@ -129,5 +129,5 @@ func stepOrNil(x *state.Txn) *boardpb.Result {
 // sum adds two tallies, which may be nil.
 func sum(a, b *boardpb.Tally) *boardpb.Tally {
 	return &boardpb.Tally{Changed: a.GetChanged() + b.GetChanged(), Dependents: a.GetDependents() + b.GetDependents(), Held: a.GetHeld() + b.GetHeld(),
-		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped()}
+		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped(), Done: a.GetDone() + b.GetDone()}
 }

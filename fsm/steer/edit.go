@@ -58,6 +58,9 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if r := e.checkWaits(l); r != nil {
 		return true, r
 	}
+	if l.Status() == done && x.AtLevel(state.Level4) {
+		e.tally.Done++
+	}
 	if e.tally.Changed++; e.items.DryRun {
 		return true, nil
 	}

@@ -107,6 +107,8 @@ func Previous(list []*boardpb.Previous) []Object {
 		o.AddSet("loop", p.GetLoop())
 		o.AddSet("reason", p.GetReason())
 		o.AddSet("partial_refs", p.GetPartialRefs())
+		o.AddSet("input_ref", p.GetInputRef())
+		o.AddSet("outdated_refs", p.GetOutdatedRefs())
 		o.AddSet("partial_omitted", p.GetPartialOmitted())
 		o.AddSet("ended_at", Time(p.GetEndedWallMs()))
 		out = append(out, o)

@@ -13,6 +13,7 @@ func Steered(s client.Steered, dryRun bool) Object {
 	o.AddSet("held", s.Held)
 	o.AddSet("forbidden", s.Forbidden)
 	o.AddSet("skipped", s.Skipped)
+	o.AddSet("done", s.Done)
 	o.AddSet("dry_run", dryRun)
 	return o
 }
@@ -25,6 +26,7 @@ func Retried(r *boardpb.Retried) Object {
 	o := Obj("by", r.By)
 	o.AddSet("note", r.Note)
 	o.AddSet("result_ref", r.ResultRef)
+	o.AddSet("input_ref", r.InputRef)
 	o.AddSet("worker", r.Worker)
 	return o
 }

@@ -28,13 +28,14 @@ const (
 // position: MarkRead does.
 type InboxQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                             // "": the caller. Messages are not private
-	After         *uint64                `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`                    // a message; absent: the name's read position, or 0 with answers_to or questions
-	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                          // 20, at most 200; a page also ends at 256 KiB of text
-	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`          // how long the node may wait for a first message: 0 to 600,000. It may answer earlier
-	AnswersTo     uint64                 `protobuf:"varint,5,opt,name=answers_to,json=answersTo,proto3" json:"answers_to,omitempty"` // instead: what others have answered to this message
-	Questions     bool                   `protobuf:"varint,6,opt,name=questions,proto3" json:"questions,omitempty"`                  // instead: the messages to "human" that no person has answered
-	Loop          string                 `protobuf:"bytes,7,opt,name=loop,proto3" json:"loop,omitempty"`                             // leave out what this loop sent, and the replies to the name's other live loops
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                    // "": the caller. Messages are not private
+	After         *uint64                `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`                           // a message; absent: the name's read position, or 0 with answers_to or questions
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                                 // 20, at most 200; a page also ends at 256 KiB of text
+	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                 // how long the node may wait for a first message: 0 to 600,000. It may answer earlier
+	AnswersTo     uint64                 `protobuf:"varint,5,opt,name=answers_to,json=answersTo,proto3" json:"answers_to,omitempty"`        // instead: what others have answered to this message
+	Questions     bool                   `protobuf:"varint,6,opt,name=questions,proto3" json:"questions,omitempty"`                         // instead: the messages to "human" that no person has answered
+	Loop          string                 `protobuf:"bytes,7,opt,name=loop,proto3" json:"loop,omitempty"`                                    // leave out what this loop sent, and the replies to the name's other live loops
+	ReadAhead     []uint64               `protobuf:"varint,8,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // with after: messages to leave out, at most 64. Without after, those that the name has marked are
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -118,6 +119,13 @@ func (x *InboxQuery) GetLoop() string {
 	return ""
 }
 
+func (x *InboxQuery) GetReadAhead() []uint64 {
+	if x != nil {
+		return x.ReadAhead
+	}
+	return nil
+}
+
 type InboxAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*ProjectRow          `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`                                   // with their sidecars
@@ -186,6 +194,7 @@ type NewsQuery struct {
 	AfterMessage  *uint64                `protobuf:"varint,2,opt,name=after_message,json=afterMessage,proto3,oneof" json:"after_message,omitempty"` // in the same way
 	Loop          string                 `protobuf:"bytes,3,opt,name=loop,proto3" json:"loop,omitempty"`                                            // whose lost leases to report, and whose own messages to leave out
 	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                         // how long the node may wait for fresh news: 0 to 600,000. It may answer earlier
+	ReadAhead     []uint64               `protobuf:"varint,5,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"`         // with after_message, as in InboxQuery
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,6 +257,13 @@ func (x *NewsQuery) GetWaitMs() int64 {
 	return 0
 }
 
+func (x *NewsQuery) GetReadAhead() []uint64 {
+	if x != nil {
+		return x.ReadAhead
+	}
+	return nil
+}
+
 type NewsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fresh         bool                   `protobuf:"varint,1,opt,name=fresh,proto3" json:"fresh,omitempty"`                                     // something below happened after after_rev. Without it, only unread can be set
@@ -260,6 +276,7 @@ type NewsAnswer struct {
 	MorePlan      uint32                 `protobuf:"varint,8,opt,name=more_plan,json=morePlan,proto3" json:"more_plan,omitempty"`
 	AfterRev      uint64                 `protobuf:"varint,9,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // the two positions that the answer starts from
 	AfterMessage  uint64                 `protobuf:"varint,10,opt,name=after_message,json=afterMessage,proto3" json:"after_message,omitempty"`
+	ReadAhead     []uint64               `protobuf:"varint,11,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // the messages behind after_message that count as read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +379,13 @@ func (x *NewsAnswer) GetAfterMessage() uint64 {
 		return x.AfterMessage
 	}
 	return 0
+}
+
+func (x *NewsAnswer) GetReadAhead() []uint64 {
+	if x != nil {
+		return x.ReadAhead
+	}
+	return nil
 }
 
 type SentBack struct {
@@ -862,7 +886,7 @@ var File_transport_pb_team_proto protoreflect.FileDescriptor
 
 const file_transport_pb_team_proto_rawDesc = "" +
 	"\n" +
-	"\x17transport/pb/team.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\"\xc5\x01\n" +
+	"\x17transport/pb/team.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\"\xe4\x01\n" +
 	"\n" +
 	"InboxQuery\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
@@ -872,20 +896,24 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\n" +
 	"answers_to\x18\x05 \x01(\x04R\tanswersTo\x12\x1c\n" +
 	"\tquestions\x18\x06 \x01(\bR\tquestions\x12\x12\n" +
-	"\x04loop\x18\a \x01(\tR\x04loopB\b\n" +
+	"\x04loop\x18\a \x01(\tR\x04loop\x12\x1d\n" +
+	"\n" +
+	"read_ahead\x18\b \x03(\x04R\treadAheadB\b\n" +
 	"\x06_after\"r\n" +
 	"\vInboxAnswer\x12,\n" +
 	"\x04rows\x18\x01 \x03(\v2\x18.raftboard.v1.ProjectRowR\x04rows\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\rR\x04more\x12!\n" +
-	"\fread_through\x18\x03 \x01(\x04R\vreadThrough\"\xa4\x01\n" +
+	"\fread_through\x18\x03 \x01(\x04R\vreadThrough\"\xc3\x01\n" +
 	"\tNewsQuery\x12 \n" +
 	"\tafter_rev\x18\x01 \x01(\x04H\x00R\bafterRev\x88\x01\x01\x12(\n" +
 	"\rafter_message\x18\x02 \x01(\x04H\x01R\fafterMessage\x88\x01\x01\x12\x12\n" +
 	"\x04loop\x18\x03 \x01(\tR\x04loop\x12\x17\n" +
-	"\await_ms\x18\x04 \x01(\x03R\x06waitMsB\f\n" +
+	"\await_ms\x18\x04 \x01(\x03R\x06waitMs\x12\x1d\n" +
+	"\n" +
+	"read_ahead\x18\x05 \x03(\x04R\treadAheadB\f\n" +
 	"\n" +
 	"_after_revB\x10\n" +
-	"\x0e_after_message\"\xeb\x02\n" +
+	"\x0e_after_message\"\x8a\x03\n" +
 	"\n" +
 	"NewsAnswer\x12\x14\n" +
 	"\x05fresh\x18\x01 \x01(\bR\x05fresh\x12\x16\n" +
@@ -898,7 +926,9 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\tmore_plan\x18\b \x01(\rR\bmorePlan\x12\x1b\n" +
 	"\tafter_rev\x18\t \x01(\x04R\bafterRev\x12#\n" +
 	"\rafter_message\x18\n" +
-	" \x01(\x04R\fafterMessage\",\n" +
+	" \x01(\x04R\fafterMessage\x12\x1d\n" +
+	"\n" +
+	"read_ahead\x18\v \x03(\x04R\treadAhead\",\n" +
 	"\bSentBack\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\"j\n" +

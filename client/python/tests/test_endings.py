@@ -250,3 +250,27 @@ def test_a_program_under_the_command_work_connects_and_acts_under_its_lease(boar
     assert board.get("facts/b").value == "again"
     with pytest.raises(ValueError, match="RAFTBOARD_LEASE"), board.adopt():
         pytest.fail("this process has no lease")
+
+
+@pytest.mark.parametrize("in_txn", [False, True])
+def test_the_limit_of_a_worker_does_not_park_an_item_that_its_job_releases(board, in_txn):
+    def job(lease):
+        if lease.attempt == 5:
+            return "done"
+        if in_txn:
+            return board.txn([{"release": {"key": lease.key, "generation": lease.generation}}], lease=lease.handle)
+        return lease.release()
+
+    board.post("claims/a", 1)
+    assert board.work("claims/*", job, max_attempts=3, until_empty=True) == raftboard.WorkSummary(done=1, given_back=4)
+
+
+def test_the_limits_of_a_namespace_and_of_a_claim_count_releases(board, configure):
+    configure("max_attempts=3")
+    board.post("claims/a", 1)
+    board.post("claims/b", 1)
+    with board.claim("claims/a", max_attempts=1) as lease:
+        lease.release()
+    with pytest.raises(raftboard.Stuck, match="2 parked") as stuck:
+        board.work("claims/*", lambda lease: lease.release(), max_attempts=1, until_empty=True)
+    assert stuck.value.summary.given_back == 3

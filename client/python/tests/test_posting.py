@@ -132,3 +132,21 @@ def test_a_new_board_takes_nested_keys_and_large_values(board):
     assert board.post_all(Item(f"claims/gsm8k/test/{n}", large) for n in range(3)) == Posted(3)
     assert board.work("claims/**", lambda lease: lease.input, until_empty=True, max_attempts=1).done == 3
     assert [item.result == large for item in board.results("claims/**")] == [True] * 3
+
+
+def unavailable(proposed, message):
+    body = b'{"code":"unavailable","proposed":"%s","message":"%s"}' % (proposed, message)
+    return b"HTTP/1.1 503 X\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body) + body
+
+
+def test_a_list_that_stops_after_its_first_batch_has_an_unknown_outcome(relay):
+    relay.own_answers_for = b'"claims/256"'
+    relay.own_answers = [b"HTTP/1.1 404 X\r\nContent-Length: 0\r\n\r\n"]
+    with pytest.raises(raftboard.UnknownOutcome, match="256 of the 257"):
+        relay.board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(257))
+
+
+def test_a_later_try_does_not_deny_one_that_may_have_committed(relay, connect):
+    relay.own_answers = [unavailable(b"unknown", b"was proposed")] + [unavailable(b"no", b"never proposed")] * 100
+    with pytest.raises(raftboard.UnknownOutcome, match=r"outcome is unknown.*was proposed"):
+        connect(url=relay.url, timeout=1).post("claims/a", 1)

@@ -215,3 +215,17 @@ def test_below_level_3_steering_is_refused_and_costs_no_attempt(binary, tmp_path
             board.close()
             assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
             assert board.counts("claims/*")["ready"] == 1
+
+
+def test_an_edit_leaves_a_result_with_its_input(board, caplog):
+    board.post("claims/a", "apple")
+    board.work("claims/*", lambda lease: lease.input.upper(), until_empty=True)
+    edited = board.edit("claims/a", value="banana")
+    assert edited.done == 1
+    assert "/items/retry" in edited.json["hint"]
+    assert "board.retry" in caplog.text
+    assert [(row.input, row.result) for row in board.results("claims/*")] == [("apple", "APPLE")]
+    board.retry("claims/a", status="done")
+    with board.claim("claims/a") as lease:
+        assert lease.input == "banana"
+        assert lease.retried.input_ref == lease.previous[0].input_ref == "claims/a@1"

@@ -28,7 +28,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
 			handler: handle(cancelItems), answer: steered},
 		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
-			handler: handle(editItems), answer: steered},
+			handler: handle(editItems), answer: steered + " done?:int hint?"},
 		{method: "GET", path: onBoard + "/queues", id: "listQueueRules", summary: "List the rules of queues, with the counts of their items",
 			handler: handle(listRules), answer: "rev:int rules:[Rule]"},
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",

@@ -11,13 +11,13 @@ func recordShapes() shapes {
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of?
 			retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool locks?:[PathLock] results?:[Result]`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref?",
-		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] partial_omitted?:int ended_at?:time",
+		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] input_ref? outdated_refs?:[string] partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
 		"Ended":    "key generation:int cause time path?",
 		"PathLock": `path holder loop generation?:int item? since?:time expires_in_ms?:int ttl_ms?:int waiting?:bool renewed?:bool
 			ended?:bool`,
 		"Counts":  "pattern? entries:int ready:int held:int delayed:int parked:int done:int blocked:int cancelled?:int assigned?:int",
-		"Retried": "by note? result_ref? worker?",
+		"Retried": "by note? result_ref? input_ref? worker?",
 		"FileAnswer": `path? deleted?:bool changed?:[string] more?:bool from_line?:int lines?:int text? notice? instructions?
 			files?:[FileRow] unseen?:int unseen_ids?:[string] gone?:[string]`,
 		"FileRow":  "id path version:int author",

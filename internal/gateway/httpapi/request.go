@@ -16,6 +16,7 @@ import (
 	"raftboard/internal/gateway/problem"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/nextstep"
+	"raftboard/internal/partway"
 )
 
 const (
@@ -54,6 +55,7 @@ type request struct {
 
 func (q *request) serve() {
 	var answer jsonform.Object
+	q.ctx = partway.Track(q.ctx)
 	err := q.prepare()
 	if err == nil {
 		answer, err = q.endpoint.handler.serve(q)
@@ -154,7 +156,7 @@ type statusError struct {
 func (e statusError) Unwrap() error { return e.error }
 
 func (q *request) sendProblem(err error) {
-	res := resultOf(err)
+	res := partway.Correct(q.ctx, resultOf(err))
 	q.setHeaders()
 	if res.GetReplayed() {
 		q.w.Header().Set(headerReplayed, "true")

@@ -123,6 +123,9 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents > 0))
 	}
 	o := jsonform.Steered(total, in.DryRun)
+	if total.Done > 0 {
+		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
+	}
 	o.AddSet("replayed", replayed || q.replay.Happened())
 	return o, nil
 }

@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
+	"raftboard/internal/partway"
 	"raftboard/internal/tooldef"
 )
 
@@ -22,7 +23,7 @@ const MaxWait = 45 * time.Second
 // an Observation, and the error is for the host.
 func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte) (*client.Observation, error) {
 	// Only the one write of a call may carry the caller's key.
-	ctx = modeltext.WithFace(client.WithIdempotencyKey(ctx, ""), modeltext.Tools)
+	ctx = modeltext.WithFace(client.WithIdempotencyKey(partway.Track(ctx), ""), modeltext.Tools)
 	if len(input) == 0 || string(input) == "null" {
 		input = []byte("{}")
 	}
@@ -38,6 +39,8 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 	seen, err := c.tools[i].run(ctx, a, input)
 	if refused, is := errors.AsType[*client.Error](err); is && !forHost(refused.Result) {
 		seen, err = a.board().ToolRefusal(ctx, name, refused.Result), nil
+	} else if is {
+		refused.Result = partway.Correct(ctx, refused.Result)
 	}
 	if seen != nil {
 		seen.Text = modeltext.Clip(name, seen.Text)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftboard/client"
@@ -116,6 +117,9 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 		if again.ResultRef != "" {
 			out.add("earlier result by %s, for bb_read: %s", again.Worker, again.ResultRef)
 		}
+		if again.InputRef != "" {
+			out.add("(that was made from another input, %s)", again.InputRef)
+		}
 	}
 	for i, need := range r.Needs {
 		if room -= len(need.Key) + len(need.ResultRef) + len("needed , result: \n"); room < 0 && i > 0 {
@@ -129,8 +133,11 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 	}
 	for _, p := range r.Previous {
 		line := fmt.Sprintf("earlier attempt by %s: %s", p.Owner, word(p.EndedBy, "ENDED_BY_"))
-		if len(p.PartialRefs) > 0 {
-			line += "; partial work for bb_read: " + strings.Join(p.PartialRefs, ", ")
+		if p.InputRef != "" {
+			line += "; it had another input, " + p.InputRef
+		}
+		if refs := slices.Concat(p.PartialRefs, p.OutdatedRefs); len(refs) > 0 {
+			line += "; partial work for bb_read: " + strings.Join(refs, ", ")
 		}
 		if p.PartialOmitted > 0 {
 			line += fmt.Sprintf(" and %d older keys", p.PartialOmitted)

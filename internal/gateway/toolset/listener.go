@@ -18,9 +18,10 @@ const maxToldLosses = 4096
 // The zero value is ready for use, and starts from the stored positions.
 type Listener struct {
 	mu          sync.Mutex
-	incarnation string  // of the board to which the positions belong
-	rev         *uint64 // of the news; nil: not known yet
-	message     *uint64 // of the inbox; likewise
+	incarnation string   // of the board to which the positions belong
+	rev         *uint64  // of the news; nil: not known yet
+	message     *uint64  // of the inbox; likewise
+	ahead       []uint64 // the messages behind that position that were read; it is replaced and never changed
 	untold      map[leaseID]string
 	told        map[leaseID]bool
 }
@@ -64,14 +65,14 @@ func (l *Listener) regained(key string, generation uint64) {
 	delete(l.told, leaseID{key, generation}) // a board that was made anew counts generations from 1 again
 }
 
-// positions is nil for both if the board's stored ones apply.
-func (l *Listener) positions() (rev, message *uint64) {
+// positions is empty if the board's stored ones apply.
+func (l *Listener) positions() client.NewsOptions {
 	if l == nil {
-		return nil, nil
+		return client.NewsOptions{}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.rev, l.message
+	return client.NewsOptions{AfterRev: l.rev, AfterMessage: l.message, ReadAhead: new(l.ahead)}
 }
 
 // advance moves behind an answer that was read from the position from. It reports false if the answer must be read
@@ -81,7 +82,7 @@ func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Re
 	defer l.mu.Unlock()
 	anew := l.incarnation != "" && l.incarnation != incarnation
 	if l.incarnation = incarnation; anew {
-		l.rev, l.message = nil, nil
+		l.rev, l.message, l.ahead = nil, nil, nil
 		return false
 	}
 	if answer.Fresh && l.rev != from {
@@ -90,20 +91,29 @@ func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Re
 	if l.rev == nil || *l.rev < at.Rev {
 		l.rev = new(at.Rev)
 	}
-	l.message = cmp.Or(l.message, new(answer.AfterMessage))
+	if l.message == nil {
+		l.message, l.ahead = new(answer.AfterMessage), answer.ReadAhead
+	}
 	return true
 }
 
-// readThrough moves the position of the inbox.
-func (l *Listener) readThrough(message uint64) {
+// mostReadAhead is how many messages a read of an inbox can leave out.
+const mostReadAhead = 64
+
+// read moves the position of the inbox, and notes messages that were read ahead of it. A session that has no
+// position yet takes both from the board with its first news, if the board has stored them.
+func (l *Listener) read(through uint64, ahead []uint64, stored bool) {
 	if l == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.message == nil || *l.message < message {
-		l.message = &message
+	if l.message == nil && stored {
+		return
 	}
+	l.message = new(max(*cmp.Or(l.message, &through), through))
+	ahead = slices.DeleteFunc(slices.Concat(l.ahead, ahead), func(n uint64) bool { return n <= *l.message })
+	l.ahead = ahead[max(0, len(ahead)-mostReadAhead):]
 }
 
 // takeLosses returns those of the board's losses and its own that the model has not heard of, by key.

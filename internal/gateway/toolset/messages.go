@@ -12,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fence"
 	"raftboard/internal/modeltext"
+	"raftboard/internal/readmarks"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -101,20 +102,25 @@ func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Dura
 	if whole == 0 {
 		return lines{"The answer has come, and is long. To read it, call bb_inbox."}
 	}
-	// The inbox has one read position, so the answers stay unread if other messages came before them.
-	_, after := a.Listener.positions()
-	unread, _, _ := a.board().Inbox(ctx, client.InboxOptions{After: after, Limit: inboxRows, Loop: loop})
-	var through uint64
-	for i, row := range unread.GetRows() {
-		if i == whole || row.Message.Sequence != answers.Rows[i].Message.Sequence {
-			break
-		}
-		through = row.Message.Sequence
+	return append(lines{"It was answered:", modeltext.Fence(text)}, a.markShown(ctx, answers.Rows[:whole])...)
+}
+
+// unread chooses the messages that this session has not read.
+func (a *Agent) unread(ctx context.Context) client.InboxOptions {
+	at := a.newsOptions(ctx)
+	return client.InboxOptions{After: at.AfterMessage, ReadAhead: at.ReadAhead, Loop: at.Loop, Limit: inboxRows}
+}
+
+const notMarked = "The board did not mark these as read, so they will come again."
+
+// markShown marks the agent's own messages among some that it was shown outside the order of its inbox.
+func (a *Agent) markShown(ctx context.Context, rows []*wirepb.ProjectRow) lines {
+	marks, err := readmarks.Mark(ctx, a.board(), a.unread(ctx), rows)
+	if err != nil {
+		return lines{notMarked}
 	}
-	if through > 0 {
-		_ = a.markRead(ctx, through) // if it fails, the inbox repeats them
-	}
-	return lines{"It was answered:", modeltext.Fence(text)}
+	a.Listener.read(marks.ThroughMessage, marks.Messages, true)
+	return nil
 }
 
 // awaitInbox reads an inbox, and waits for a message until the time is up or there is other news.
@@ -131,9 +137,9 @@ func (a *Agent) awaitInbox(ctx context.Context, opts client.InboxOptions) (*wire
 
 // markRead moves the session's position, and that of its name on the board.
 func (a *Agent) markRead(ctx context.Context, through uint64) error {
-	a.Listener.readThrough(through)
 	_, err := a.board().MarkRead(ctx, through, 0)
 	if a.Listener != nil {
+		a.Listener.read(through, nil, err == nil)
 		return nil
 	}
 	return err
@@ -149,11 +155,11 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 	if in.Message > 0 {
 		return readExchange(ctx, a, uint64(in.Message), in)
 	}
-	_, after := a.Listener.positions()
-	loop := a.loopID(ctx)
-	page, err := a.awaitInbox(ctx, client.InboxOptions{After: after, Wait: in.Wait.wait(), Limit: inboxRows, Loop: loop})
+	opts := a.unread(ctx)
+	opts.Wait = in.Wait.wait()
+	page, err := a.awaitInbox(ctx, opts)
 	if err == nil {
-		err = a.quoteForeignParents(ctx, page.Rows, loop)
+		err = a.quoteForeignParents(ctx, page.Rows, opts.Loop)
 	}
 	switch {
 	case err != nil:
@@ -163,8 +169,7 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 	case len(page.Rows) == 0:
 		return ok("You have no new messages. To wait for one, call bb_inbox with wait.")
 	}
-	// A from_byte that is left over from another message must not hide text which is then marked as read.
-	if _, whole := describeInbox(page.Rows[:1], 0); whole > 0 || in.from(page.Rows[0]) == len(page.Rows[0].Message.Content) {
+	if in.strayOffset(page.Rows[0]) {
 		in.FromByte = 0
 	}
 	text, whole := describeInbox(page.Rows, in.from(page.Rows[0]))
@@ -176,7 +181,7 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 	case errors.Is(err, client.ErrNotActive):
 		return nil, err
 	case err != nil:
-		out.add("The board did not mark these as read, so they will come again.")
+		out.add(notMarked)
 	}
 	if more := uint64(len(page.Rows)-whole) + uint64(page.More); more > 0 {
 		out.add("For %s, call bb_inbox again.", counted(more, "more message"))
@@ -186,6 +191,12 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 
 func (in inboxInput) from(row *wirepb.ProjectRow) int {
 	return int(min(max(in.FromByte, 0), float64(len(row.Message.Content))))
+}
+
+// strayOffset tells a from_byte that is left over from another message. It must not hide text which is then marked as read.
+func (in inboxInput) strayOffset(row *wirepb.ProjectRow) bool {
+	_, whole := describeInbox([]*wirepb.ProjectRow{row}, 0)
+	return in.from(row) > 0 && (whole > 0 || in.from(row) == len(row.Message.Content))
 }
 
 // showPart shows as much of a long message as surely fits into an answer.
@@ -199,7 +210,7 @@ func (in inboxInput) showPart(row *wirepb.ProjectRow) (*client.Observation, erro
 		modeltext.Fence(describeMessage(m, m.Content[runeStart(m.Content, from):end])), same, end)
 }
 
-// readExchange shows a message and its answers, such as another agent's question to a person. It marks nothing as read.
+// readExchange shows a message and its answers, such as another agent's question to a person.
 func readExchange(ctx context.Context, a *Agent, message uint64, in inboxInput) (*client.Observation, error) {
 	answers, err := a.awaitInbox(ctx, client.InboxOptions{AnswersTo: message, Wait: in.Wait.wait(), Limit: inboxRows})
 	if err != nil {
@@ -214,17 +225,22 @@ func readExchange(ctx context.Context, a *Agent, message uint64, in inboxInput) 
 	}
 	rows := append([]*wirepb.ProjectRow{cited.Row}, answers.Rows...)
 	text, whole := describeInbox(rows, in.from(cited.Row))
-	switch {
-	case whole == 0:
+	if whole == 0 {
 		return in.showPart(cited.Row)
-	case len(answers.Rows) == 0:
-		return ok("%s\nNobody has answered it yet.", modeltext.Fence(text))
-	case whole < len(rows):
-		return ok("%s\nMore answers follow. For the next one, call bb_inbox with message %d.", modeltext.Fence(text), rows[whole].Message.Sequence)
-	case answers.More > 0:
-		return ok("%s\n%d more answers are left out.", modeltext.Fence(text), answers.More)
 	}
-	return ok("%s", modeltext.Fence(text))
+	out, shown := lines{modeltext.Fence(text)}, rows[:whole]
+	switch {
+	case len(answers.Rows) == 0:
+		out.add("Nobody has answered it yet.")
+	case whole < len(rows):
+		out.add("More answers follow. For the next one, call bb_inbox with message %d.", rows[whole].Message.Sequence)
+	case answers.More > 0:
+		out.add("%d more answers are left out.", answers.More)
+	}
+	if in.strayOffset(cited.Row) {
+		shown = shown[1:]
+	}
+	return ok("%s", append(out, a.markShown(ctx, shown)...))
 }
 
 const (

@@ -96,7 +96,7 @@ func keepsNoPosition(err error) bool {
 }
 
 func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
-	opts.AfterRev, opts.AfterMessage = a.Listener.positions()
+	opts = a.Listener.positions()
 	opts.Loop = a.loopID(ctx)
 	return opts
 }

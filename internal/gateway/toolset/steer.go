@@ -174,6 +174,10 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 		passed += n.Held
 		out.add("It left %s unchanged. Call bb_send to tell the holder, or cancel it, edit it and retry it.", counted(n.Held, "held item"))
 	}
+	if n.Done > 0 {
+		out.add("It found %s done already, with a result from before this edit. To have the work redone, call bb_steer with the action retry and the keys.",
+			counted(n.Done, "item"))
+	}
 	if n.Forbidden > 0 {
 		out.add("It left %s unchanged that only the poster or an orchestrator may change. To ask them, call bb_send.", counted(n.Forbidden, "item"))
 	}

@@ -40,7 +40,7 @@ type Forecast = {
   rule?: string;
   open?: boolean;
 };
-type Steered = { changed: number; dependents?: number; held?: number; forbidden?: number; skipped?: number };
+type Steered = { changed: number; dependents?: number; held?: number; forbidden?: number; skipped?: number; done?: number };
 type Retried = { by: string; note?: string; result_ref?: string; worker?: string };
 type Preview = { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
 type FailureGroup = { id: string; reason: string; count: number; parked: number; example: { key: string; reason: string }; time?: string };
@@ -67,7 +67,16 @@ type Counts = {
   without: string[];
   queues: Queue[];
 };
-type Attempt = { owner: string; generation: number; ended_by: string; reason?: string; ended_at?: string; partial_refs?: string[] };
+type Attempt = {
+  owner: string;
+  generation: number;
+  ended_by: string;
+  reason?: string;
+  ended_at?: string;
+  partial_refs?: string[];
+  input_ref?: string;
+  outdated_refs?: string[];
+};
 type Claim = {
   key: string;
   status: string;

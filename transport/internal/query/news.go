@@ -22,14 +22,15 @@ type news struct {
 	b                      *state.Board
 	name, loop             string
 	afterMessage, afterRev uint64
+	readAhead              []uint64
 	wholeBoard             bool // the caller's credential is not limited to some keys
 }
 
 func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
 	n.afterMessage, n.afterRev = b.ReadPositions(n.name)
-	if q.AfterMessage != nil {
-		n.afterMessage = *q.AfterMessage
+	if n.readAhead = b.ReadAhead(n.name); q.AfterMessage != nil {
+		n.afterMessage, n.readAhead = *q.AfterMessage, q.ReadAhead
 	}
 	if q.AfterRev != nil {
 		n.afterRev = *q.AfterRev
@@ -38,11 +39,11 @@ func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 }
 
 func (n news) answer() *wirepb.NewsAnswer {
-	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.afterMessage}
+	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.afterMessage, ReadAhead: n.readAhead}
 	if !n.wholeBoard {
 		return out
 	}
-	transcript.InboxQuery{Name: n.name, After: &n.afterMessage, Loop: n.loop}.Each(n.b, func(p *boardpb.Posted) bool {
+	transcript.InboxQuery{Name: n.name, After: &n.afterMessage, ReadAhead: n.readAhead, Loop: n.loop}.Each(n.b, func(p *boardpb.Posted) bool {
 		if from := p.Message.Author.GetId(); len(out.Senders) < sendersNamed && !slices.Contains(out.Senders, from) {
 			out.Senders = append(out.Senders, from)
 		}
@@ -76,7 +77,7 @@ func (n news) isFresh() bool {
 	n.b.InboxNewestFirst(n.name, func(p *boardpb.Posted) bool {
 		m := p.Message
 		isNew := m.Rev > n.afterRev && m.Sequence > n.afterMessage
-		fresh = isNew && transcript.IsForSession(n.b, p, n.name, n.loop)
+		fresh = isNew && !slices.Contains(n.readAhead, m.Sequence) && transcript.IsForSession(n.b, p, n.name, n.loop)
 		return isNew && !fresh
 	})
 	n.sentBack(func(string) bool { fresh = true; return false })

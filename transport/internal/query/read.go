@@ -164,6 +164,9 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 	case *wirepb.ReadRequest_Inbox:
 		return readInbox(b, actor, q.Inbox, answer)
 	case *wirepb.ReadRequest_News:
+		if refused := checkReadAhead(q.News.GetReadAhead()); refused != nil {
+			return refused
+		}
 		answer.Answer = &wirepb.ReadResponse_News{News: newsFor(b, actor, q.News).answer()}
 	case *wirepb.ReadRequest_Events:
 		return events(b, q.Events, answer)

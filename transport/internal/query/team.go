@@ -2,11 +2,13 @@ package query
 
 import (
 	"cmp"
+	"fmt"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
+	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -21,12 +23,20 @@ func readLocks(b *state.Board, q *wirepb.LocksQuery, answer *wirepb.ReadResponse
 
 func inboxQuery(actor *boardpb.Actor, q *wirepb.InboxQuery) transcript.InboxQuery {
 	return transcript.InboxQuery{Name: cmp.Or(q.Name, state.Principal(actor)), After: q.After, Limit: q.Limit, AnswersTo: q.AnswersTo,
-		Questions: q.Questions, Loop: q.Loop}
+		Questions: q.Questions, Loop: q.Loop, ReadAhead: q.ReadAhead}
+}
+
+// checkReadAhead bounds a list that every message of an inbox is looked up in.
+func checkReadAhead(messages []uint64) *boardpb.Result {
+	if len(messages) <= state.MaxPresent {
+		return nil
+	}
+	return refusal.BadField("read_ahead", fmt.Sprintf("read_ahead: %d messages, at most %d", len(messages), state.MaxPresent), "read the earlier messages first")
 }
 
 func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	q := inboxQuery(actor, request)
-	if refused := q.Check(b); refused != nil {
+	if refused := cmp.Or(checkReadAhead(q.ReadAhead), q.Check(b)); refused != nil {
 		return refused
 	}
 	rows, more := transcript.Inbox(b, q)

@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -104,6 +105,9 @@ func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 	}
 	for request := c; ; {
 		r, leader := s.applyNow(ctx, actor, request)
+		if request != c && r.Proposed == boardpb.Proposed_PROPOSED_NO { // the first try has committed, and may be granted
+			return s.Applied(refusal.Unknown("the command waited on the board, and this node could not learn what became of it"), leader)
+		}
 		if r.Outcome != boardpb.Outcome_OUTCOME_PENDING {
 			return s.Applied(s.Told(ctx, c, r), leader)
 		}

@@ -22,6 +22,7 @@ REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
 # How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
+NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 keeps the limit that the lease has.
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
 
 # A claim does not wait on after these outcomes with these fields.
@@ -84,6 +85,7 @@ class Hold:
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = False
+        self.worker_limit = False  # The attempt limit of a worker would park the item, however this attempt ends.
         self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
         self.over = asyncio.Event()
@@ -170,6 +172,20 @@ class Hold:
                 log.exception("renewing the lease of %s failed unexpectedly, and is tried again", self.grant["key"])
         self.over.set()
 
+    async def lift_worker_limit(self) -> None:
+        """Prepare a release. The board applies a claim's limit to that too, but a worker's is for failures only."""
+        if not self.worker_limit:
+            return
+        claim = {"key": self.name, "ttl_ms": self.grant["ttl_ms"], "max_attempts": NO_ATTEMPT_LIMIT}
+        # The handle guards the txn, so the claim cannot take the item anew.
+        request = replace(post("txn", ops=[{"claim": claim}]), query={"lease": self.grant["lease"]})
+        try:
+            await self.session.send(request)
+        except Error as error:
+            if isinstance(error, Unavailable) or error.code == "limit_requests":  # The release explains the others.
+                raise
+        self.worker_limit = False
+
     async def finish(self, request: Request, how: str) -> Object:
         """Send the request even if the lease seems lost, because only the board knows."""
         self.ending = True
@@ -206,6 +222,9 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         if isinstance(lease.get("key"), str) and isinstance(lease.get("generation"), int)
         if (hold := session.holds.get((lease["key"], lease["generation"])))
     ]
+    for hold, how in endings:
+        if how == "given_back":
+            await hold.lift_worker_limit()
     for hold, _ in endings:
         hold.ending = True
     try:

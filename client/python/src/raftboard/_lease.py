@@ -207,6 +207,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if retry_after is not None:
             with needs_new_node():
                 return await self._finish(release_later(self.handle, retry_after), "postponed")
+        if not refund:
+            await self._run(self._held.lift_worker_limit())
         return await self._finish(post(f"claims/{self.handle}/release", refund=refund), "given_back")
 
     async def heartbeat(self, *, extend: float | None = None) -> Result:

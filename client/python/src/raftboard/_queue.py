@@ -11,7 +11,7 @@ from ._causes import StopWork
 from ._client import Client
 from ._config import setting
 from ._engine import backoff, now
-from ._errors import Error, needs_new_node
+from ._errors import Error, NotDone, UnknownOutcome, needs_new_node
 from ._holding import AdoptedClaim, BorrowedClaim, Claim
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
@@ -66,10 +66,11 @@ class QueueCalls(Client):
                 answer = await self._post_batch(Request("POST", "items", encode(body), {"lease": lease}), wait)
             except Error as error:
                 if sent := body["backlog"]["offset"]:
-                    error.add_note(
-                        f"The board has taken {sent} of the {len(backlog.value_bytes)} items. "
-                        "Post the same list again to add the rest."
-                    )
+                    taken = f"The board has taken {sent} of the {len(backlog.value_bytes)} items."
+                    error.add_note(f"{taken} Post the same list again to add the rest.")
+                    if isinstance(error, NotDone):  # That is true only of the last batch.
+                        message, hint = f"{taken} Then: {error.message}", "post the same list again to add the rest"
+                        raise UnknownOutcome.make(error.code, message, hint) from error
                 raise
             total.posted += answer["posted"]
             total.existing += answer["existing"]
@@ -153,7 +154,10 @@ class QueueCalls(Client):
         else:
             raise ValueError("RAFTBOARD_LEASE is not set: pass a handle, or run this program under `raftboard work`")
         async with claim.scope(self._run):
-            yield (await self._acquire(claim, 0))[0]
+            lease = (await self._acquire(claim, 0))[0]
+            if lease and isinstance(claim, BorrowedClaim):
+                lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
+            yield lease
 
     async def _acquire(self, claim: Claim, wait: float) -> list[AsyncLease]:
         await self._run(claim.acquire(wait))

@@ -230,13 +230,18 @@ class Need(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class Attempt(Record):
-    """An earlier grant of an item. `get` reads each of `partial_refs`, the work that it left."""
+    """An earlier grant of an item. `get` reads each of `partial_refs`, the work that it left.
+
+    If the item's input was edited since, `input_ref` names the one that it had, and its work is in `outdated_refs`.
+    """
 
     owner: str
     generation: int
     ended_by: str
     reason: str = ""
     partial_refs: list[str] = field(default_factory=list)
+    input_ref: str = ""
+    outdated_refs: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -247,6 +252,7 @@ class Retried(Record):
     note: str = ""
     result_ref: str = ""
     worker: str = ""
+    input_ref: str = ""  # The input of that result, if it was edited since.
 
 
 @dataclass(frozen=True, kw_only=True)

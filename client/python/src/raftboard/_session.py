@@ -261,7 +261,8 @@ class Call:
                 session.move_on(node)
             else:
                 code = answer.get("code")
-                self.causes[node] = refusal(answer)
+                if not (self.in_doubt and node in self.causes and _only_this_try_failed(answer)):
+                    self.causes[node] = refusal(answer)
                 if code == "unauthenticated":
                     session.reload_token()
                     if session.token != token:
@@ -325,6 +326,7 @@ class Call:
         if origin := self.session.config.origin:
             message = f"with {origin}: {message}"
         if self.in_doubt:
+            message = f"the outcome is unknown, because a try may have been done: {message}"
             hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
             return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
         step = "check that the nodes run, and repeat it"
@@ -337,6 +339,11 @@ class Call:
         elif self._misconfigured():
             step = "check url, cacert and server_name"
         return NotDone.make("unavailable", message, f"nothing was done: {step}{self.session.config.passed_over}")
+
+
+def _only_this_try_failed(answer: Object) -> bool:
+    """The words of such an answer, that nothing was done, would contradict an earlier try whose answer was lost."""
+    return answer.get("code") == "unavailable" and answer.get("proposed") == "no"
 
 
 def _decode(response: Response) -> Object:

@@ -30,6 +30,7 @@ class Steered(Record):
     held: int = 0
     forbidden: int = 0
     skipped: int = 0
+    done: int = 0  # Changed items that an edit found done. They keep their results until you retry them.
     dry_run: bool = False
     left_alone: int = 0  # The sum of those that make it false.
 
@@ -136,6 +137,9 @@ class SteeringCalls(Client):
             for why, count in left_alone.items():
                 if count:
                     log.warning("%s left %d of the items of %s as they are: %s", verb, count, selected, why)
+            if steered.done:
+                again = 'they keep their results, so run them again with board.retry(status="done")'
+                log.warning("edit found %d of the items of %s done already: %s", steered.done, selected, again)
             if steered and not (steered.changed or steered.dependents):
                 log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
         return steered

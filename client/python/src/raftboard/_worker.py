@@ -212,6 +212,8 @@ class BaseWorker(ABC, Generic[C]):
     @contextmanager
     def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
         self._working[claim] = [hold.name for hold in holds]
+        for hold in holds:
+            hold.worker_limit = 0 < (claim.body["max_attempts"] or 0) <= hold.grant["attempt"]
         try:
             yield
         finally:

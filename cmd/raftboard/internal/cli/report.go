@@ -17,6 +17,7 @@ import (
 	"raftboard/internal/invite"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/nextstep"
+	"raftboard/internal/partway"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -66,7 +67,7 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 	if !is {
 		return ""
 	}
-	e.Result = proto.CloneOf(e.Result)
+	e.Result = proto.CloneOf(partway.Correct(ctx, e.Result))
 	step := nextstep.Of(rep.describeCall(ctx, e.Result), e.Result)
 	if _, is := errors.AsType[nodeRefusal](err); is {
 		text, wording := step.Shell()

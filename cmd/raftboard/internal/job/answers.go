@@ -132,7 +132,7 @@ func (a *answers) reject(item *answered, flaw string, line []byte) {
 func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessage) {
 	for name := range fields {
 		switch name {
-		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result":
+		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input":
 		default:
 			if !a.warned {
 				a.warned = true

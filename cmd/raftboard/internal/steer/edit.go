@@ -47,6 +47,7 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 				}
 				return ""
 			},
+			afterwards: a.mentionDone,
 			remarks: func(s selection, total client.Steered) string {
 				if total.Held == 0 {
 					return ""
@@ -68,6 +69,19 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 	c.Flags().StringVar(&f.reason, "reason", "", "record this reason in the feed")
 	cli.FromEnv(c.Flags(), "text")
 	return c
+}
+
+// mentionDone says that an edit came too late for some items, as when a worker was quicker.
+func (a *app) mentionDone(_ context.Context, _ *client.Board, s selection, total client.Steered) {
+	switch {
+	case total.Done == 0:
+	case s.isKey():
+		a.console.Suggest("note: $key is done already, and keeps its result with the input that it was made from\n"+
+			"hint: to run it again: {retry-done $key}", s.Pattern)
+	default:
+		a.console.Suggest("note: this includes $count; each keeps its result with the input that it was made from\n"+
+			"hint: to run them again: {retry-done $pattern}", cli.CountOf(total.Done, "done item"), s.Pattern)
+	}
 }
 
 // changesOf tells a flag that was left out from one that is empty or 0.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/readmarks"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -120,21 +120,15 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 	return a.deliver(view, func() error { return a.markAnswers(ctx, b, answers.GetRows()) })
 }
 
-// markAnswers marks printed answers as read, unless that would skip an earlier message.
+// markAnswers marks printed answers as read.
 func (a *app) markAnswers(ctx context.Context, b *client.Board, answers []*wirepb.ProjectRow) error {
 	if a.console.Out.Form == render.FormName {
 		return nil
 	}
-	unread, _, err := b.Inbox(ctx, client.InboxOptions{Limit: uint32(len(answers))})
-	through := uint64(0)
-	for _, row := range unread.GetRows() {
-		if !slices.ContainsFunc(answers, func(answer *wirepb.ProjectRow) bool { return numberOf(answer) == numberOf(row) }) {
-			break
-		}
-		through = numberOf(row)
+	_, err := readmarks.Mark(ctx, b, client.InboxOptions{}, answers)
+	if errors.Is(err, client.ErrPresentSetOverflow) {
+		a.console.Suggest("note: the answer stays unread, because too many were read ahead of an earlier message; {inbox} shows them")
+		return nil
 	}
-	if through > 0 {
-		_, err = cli.Settled(b.MarkRead(ctx, through, 0))
-	}
-	return err
+	return cli.Refused(err)
 }

@@ -18,7 +18,7 @@ import (
 
 // childEnv is the environment of a command that works under a lease. The prerequisites go into a
 // file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
-func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish bool) (env []string, cleanUp func(), err error) {
+func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish, releaseParks bool) (env []string, cleanUp func(), err error) {
 	needs, cleanUp := os.DevNull, func() {}
 	if len(held.Needs()) > 0 {
 		if needs, err = writeNeeds(held.Needs()); err != nil {
@@ -31,7 +31,8 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish bool) (
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		"RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
-		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef())
+		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
+		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
 	return urls.addTo(held.Context(), env), cleanUp, nil
 }
 
@@ -40,7 +41,7 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish bool) (
 func (a *app) batchEnv(ctx context.Context, loop *client.Loop, urls *nodeURLs) []string {
 	return urls.addTo(ctx, append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
 		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
-		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT="))
+		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", cli.ReleaseParksVariable+"=false"))
 }
 
 func writeNeeds(needs []*boardpb.Need) (path string, err error) {

@@ -122,7 +122,7 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 // child runs the command and settles the lease by how it ended.
 func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
 	var process *job.Process
-	env, cleanUp, err := a.childEnv(lease, a.urlsToFind(), f.requireFinish)
+	env, cleanUp, err := a.childEnv(lease, a.urlsToFind(), f.requireFinish, true)
 	if err == nil {
 		defer cleanUp()
 		// A terminal's input would be taken from the shell once run is in the background.

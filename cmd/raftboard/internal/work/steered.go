@@ -46,6 +46,9 @@ func steeredText(grant *boardpb.Result) (text string) {
 		if r.GetResultRef() != "" {
 			text += fmt.Sprintf("\n  earlier result: %s, by %s", r.GetResultRef(), r.GetWorker())
 		}
+		if r.GetInputRef() != "" {
+			text += "\n  made from another input: " + r.GetInputRef()
+		}
 	}
 	return text
 }

@@ -146,6 +146,12 @@ func previousText(r *boardpb.Result) (text string) {
 		if refs := p.GetPartialRefs(); len(refs) > 0 {
 			text += "\n  partial work: " + strings.Join(refs, " ")
 		}
+		if ref := p.GetInputRef(); ref != "" {
+			text += "\n  it had another input: " + ref
+		}
+		if refs := p.GetOutdatedRefs(); len(refs) > 0 {
+			text += "\n  work on that input: " + strings.Join(refs, " ")
+		}
 		if n := p.GetPartialOmitted(); n > 0 {
 			text += fmt.Sprintf(" (%d more not listed)", n)
 		}

@@ -38,6 +38,7 @@ type itemLine struct {
 	Needs         []needField     `json:"needs,omitempty"`
 	Note          string          `json:"note,omitempty"`
 	EarlierResult string          `json:"earlier_result,omitempty"`
+	EarlierInput  string          `json:"earlier_input,omitempty"`
 }
 
 type needField struct {
@@ -143,7 +144,7 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, lease *client
 		return err
 	}
 	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(),
-		Note: lease.Retried().GetNote(), EarlierResult: lease.Retried().GetResultRef()}
+		Note: lease.Retried().GetNote(), EarlierResult: lease.Retried().GetResultRef(), EarlierInput: lease.Retried().GetInputRef()}
 	if len(input) > 0 {
 		line.Value = input
 	}

@@ -60,7 +60,8 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
   RAFTBOARD_NOTE                         the note of whoever retried the item
-  RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back`,
+  RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
+  RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited since`,
 		Example: `raftboard post claims/greet hello --text
 raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z
 raftboard post claims/echo hello --text
@@ -243,7 +244,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	env, cleanUp, err := w.childEnv(lease, w.urls, w.runner.RequireFinish)
+	env, cleanUp, err := w.childEnv(lease, w.urls, w.runner.RequireFinish, w.runner.RequireFinish)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}

@@ -32,7 +32,8 @@ function outcome(steering, target, counts) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
   const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
   const changed = counts.changed || counts.dependents;
-  const title = changed ? `${steering.past} ${nameOf(target, counts.changed)}${dependents}${leases}.` : "Nothing was changed.";
+  const done = counts.done ? ` The result of ${plural(counts.done, "done item")} stays. Use Retry to run the work again.` : "";
+  const title = changed ? `${steering.past} ${nameOf(target, counts.changed)}${dependents}${leases}.${done}` : "Nothing was changed.";
   const rest = leftAlone(steering, counts);
   return rest.length
     ? { title, verb: steering.verb, body: notice("Left alone:", rest), brief: `${title} Left alone: ${rest.join(" ")}` }
@@ -125,8 +126,10 @@ async function currentInput(key, get) {
   const { matches } = await get("search", { pattern: key, previews: true });
   const { ref, gone, withheld } = matches[0]?.input ?? {};
   if (!ref || gone || withheld) return {};
+  // A done item shows the input of its result. If that was edited since, the edit is the newest version.
+  const edited = ref === matches[0].claim?.previous?.[0]?.input_ref;
   /** @type {{versions: Version[]}} */
-  const { versions } = await get(`history/${key}`, { before_version: Number(ref.split("@")[1]) + 1, limit: 1 });
+  const { versions } = await get(`history/${key}`, { limit: 1, ...(!edited && { before_version: Number(ref.split("@")[1]) + 1 }) });
   return initialValue(versions[0].value);
 }
 

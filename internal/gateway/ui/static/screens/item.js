@@ -103,7 +103,8 @@ const version = (v) => html`<article key=${v.version}>
 /** @param {Attempt} a */
 const attempt = (a) => html`<article>
   <header>${badge(a.ended_by)}<b>${a.owner}</b><small>generation ${a.generation} · ${age(a.ended_at)}</small></header>
-  ${a.reason && valueBlock(unfolded(a.reason))}${refLinks(a.partial_refs)}
+  ${a.reason && valueBlock(unfolded(a.reason))}${refLinks(a.partial_refs ?? a.outdated_refs)}
+  ${a.input_ref && html`<p>This attempt had the input ${refLink(a.input_ref)}, which was edited since.</p>`}
 </article>`;
 
 /** @param {import("../feed.js").Tail} tail @param {string} key */

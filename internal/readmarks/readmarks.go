@@ -1,0 +1,66 @@
+package readmarks
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// pageRows is the most that one read of an inbox returns.
+const pageRows = 200
+
+// Mark marks those of the shown rows that are among the unread messages of inbox, and returns what the board has
+// stored. The rows are in order. The read position passes no message that was not shown, so below feature
+// level 4 the rows behind such a message stay unread.
+func Mark(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown []*wirepb.ProjectRow) (*boardpb.MarkRead, error) {
+	marks, err := find(ctx, b, inbox, shown)
+	if err != nil {
+		return nil, err
+	}
+	if err = store(ctx, b, marks); errors.Is(err, client.ErrNotActive) && len(marks.Messages) > 0 {
+		marks = &boardpb.MarkRead{ThroughMessage: marks.ThroughMessage}
+		err = store(ctx, b, marks)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return marks, nil
+}
+
+func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown []*wirepb.ProjectRow) (*boardpb.MarkRead, error) {
+	marks, skipped := &boardpb.MarkRead{}, false
+	for inbox.Limit = pageRows; len(shown) > 0; {
+		page, _, err := b.Inbox(ctx, inbox)
+		if err != nil {
+			return nil, err
+		}
+		var number uint64
+		for _, row := range page.Rows {
+			switch number = row.Message.Sequence; {
+			case !slices.ContainsFunc(shown, func(s *wirepb.ProjectRow) bool { return s.Message.Sequence == number }):
+				skipped = true
+			case skipped:
+				marks.Messages = append(marks.Messages, number)
+			default:
+				marks.ThroughMessage = number
+			}
+		}
+		if page.More == 0 || number >= shown[len(shown)-1].Message.Sequence {
+			break
+		}
+		inbox.After = new(max(number, shown[0].Message.Sequence-1))
+	}
+	return marks, nil
+}
+
+func store(ctx context.Context, b *client.Board, marks *boardpb.MarkRead) error {
+	if marks.ThroughMessage == 0 && len(marks.Messages) == 0 {
+		return nil
+	}
+	_, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: marks}})
+	return err
+}
