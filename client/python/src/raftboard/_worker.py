@@ -213,7 +213,7 @@ class BaseWorker(ABC, Generic[C]):
     def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
-            hold.worker_limit = 0 < (claim.body["max_attempts"] or 0) <= hold.grant["attempt"]
+            hold.worker_limit = bool(claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts)
         try:
             yield
         finally:
