@@ -69,7 +69,7 @@ var Actions = map[string]Action{
 	"retry-cancelled":   {"retry", "$1 --status cancelled", onBoard, `POST /items/retry with {"key":$1,"status":"cancelled"}`},
 	"retry-done":        {"retry", "$1 --status done", onBoard, `POST /items/retry with {"key":$1,"status":"done"}`},
 	"edit":              {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
-	"edit-needs":        {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":[KEYS]}`},
+	"edit-needs":        {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":KEYS}`},
 	"unassign":          {"edit", "$1 --for=", onBoard, `POST /items/edit with {"key":$1,"for":""}`},
 	"queue-list":        {"queue list", "[$1]", readsBoard, "GET /queues[?pattern=$1]"},
 	"queue-resume":      {"queue resume", "$1", onBoard, `POST /queues with {"pattern":$1,"paused":false}`},

@@ -56,6 +56,14 @@ func TestAnArgumentInASentenceStaysAsItIs(t *testing.T) {
 	}
 }
 
+func TestEveryActionCanBeWordedForAShellAndForHTTP(t *testing.T) {
+	for name := range Actions {
+		if w := New("{"+name+" $key}", "k"); Shell(w) == "" || HTTP(w) == "" {
+			t.Errorf("%s gives %q and %q", name, Shell(w), HTTP(w))
+		}
+	}
+}
+
 func TestAnOptionalPartNeedsItsWord(t *testing.T) {
 	w := New("{transcript-begin $desk $thread}", "", 7)
 	if shell, http := Shell(w), HTTP(w); shell != "raftboard transcript show --accept --thread 7" || http != "GET /transcript and POST /transcript/accept, thread=7" {

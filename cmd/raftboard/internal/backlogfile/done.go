@@ -67,7 +67,11 @@ func meansNothing(cell string) bool {
 func (r *reader) noteUnmatchedConditions() {
 	for _, test := range r.doneIf {
 		if !test.matched && len(test.others) > 0 {
-			r.noteLoss("--done-if matches no row by the column %q, which has values such as %s", test.cell.name, quote(strings.Join(test.others, ", ")))
+			var quoted []string
+			for _, value := range test.others {
+				quoted = append(quoted, quote(value))
+			}
+			r.noteLoss("--done-if matches no row by the column %q, which has values such as %s", test.cell.name, strings.Join(quoted, ", "))
 		}
 	}
 }

@@ -87,7 +87,11 @@ func FromRoot(path string) string {
 func (g *Globals) checkToken(con *Console) error {
 	if g.TokenFile == "" {
 		if g.Token != "" && !isToken(g.Token) {
-			return exitcode.Usagef("--token-file my.token", "%s holds no token (rbt_…)", g.sourceOf("token"))
+			hint := "--token-file my.token"
+			if !g.Typed("token") {
+				hint += "; to use a saved login instead, unset RAFTBOARD_TOKEN"
+			}
+			return exitcode.Usagef(hint, "%s holds no token (rbt_…)", g.sourceOf("token"))
 		}
 		return nil
 	}

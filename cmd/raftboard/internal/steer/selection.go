@@ -121,7 +121,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	a.console.ShowProgress("")
 	if err != nil {
 		if total.Changed+total.Dependents > 0 && !s.DryRun {
-			a.console.WarnOfLoss("%s before it stopped, and the board may have gone on; run the command again to %s the rest", act.summary(s, total), act.verb)
+			a.console.WarnOfLoss("%s before it stopped; the board usually finishes by itself, and if not, run the command again to %s the rest", act.summary(s, total), act.verb)
 			if act.verb == "retry" && slices.Contains(s.Statuses, done) {
 				a.console.WarnOfLoss("a second run also retries the items that workers have completed again by then")
 			}

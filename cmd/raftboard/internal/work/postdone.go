@@ -94,7 +94,8 @@ func (a *app) noteDoneOnlyInFile(ctx context.Context, b *client.Board, list *pos
 		}
 	}
 	if count > 0 {
-		a.console.WarnOfLoss("%s", a.console.Hint("note: $key is done in the file but unfinished on the board, which a post does not change ($count in all); to withdraw it: {cancel $key}",
+		a.console.WarnOfLoss("%s", a.console.Hint("note: $key is done in the file but unfinished on the board, which a post does not change ($count in all); to withdraw it: {cancel $key}; "+
+			"what needs it then runs after {edit-needs KEY}",
 			first, cli.CountOf(count, "such row")))
 	}
 }

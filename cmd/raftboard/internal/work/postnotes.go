@@ -19,7 +19,7 @@ const maxUnmatchedReads = 200
 func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 
 // noteUnmatched names the patterns in the posted items' after that no item has matched. Such a pattern may be a
-// typing error, which would block its item for ever. A failed read only leaves the note out.
+// typing error, which would block its item for ever. It also names those whose items have all ended. A failed read only leaves the note out.
 func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2[int, *boardpb.Item]) {
 	b, err := a.remote.Board(ctx)
 	if err != nil || a.g.Quiet {
@@ -41,6 +41,10 @@ func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2
 			return
 		}
 		for _, row := range answer.GetLeases() {
+			if row.Lease.Status() == boardpb.ItemStatus_ITEM_STATUS_READY {
+				a.console.Suggest("note: $key is ready at once, because the items of {word $pattern} have ended; if they are of an earlier run, "+
+					"purge them before you post it", item.Key, item.After[slices.IndexFunc(item.After, isNew)])
+			}
 			for _, pattern := range unmatchedPatterns(row.Lease) {
 				if !asked[pattern] {
 					a.console.Suggest("note: no item matches {word $pattern} yet, so $key waits until one is posted and has ended; if none will come: {queue-finish $pattern}",
