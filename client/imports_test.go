@@ -23,7 +23,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/strictjson": true, "raftboard/internal/errcode": true, "raftboard/internal/tooldef": true, "raftboard/internal/hint": true,
 		"raftboard/internal/stepkey": true, "raftboard/internal/invite": true, "raftboard/internal/profile": true,
 		"raftboard/transport/certs":   true, // TLS: the standard library and gRPC
-		"raftboard/internal/workpath": true, "raftboard/internal/partway": true, "raftboard/internal/workerlimit": true,
+		"raftboard/internal/workpath": true, "raftboard/internal/partway": true, "raftboard/internal/workerlimit": true, "raftboard/internal/keyset": true,
 		"raftboard/internal/planted": true} // of the fault tests: empty without their build tag
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {

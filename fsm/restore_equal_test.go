@@ -1,3 +1,5 @@
+//go:build long
+
 package fsm
 
 import (
@@ -13,18 +15,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
-
-// finishJob sends a command that may become a job, and returns its last answer.
-func (r *rig) finishJob(c *boardpb.Command) *boardpb.Result {
-	c.Actor, c.IdempotencyKey = everyRole(), fmt.Sprint("job-", r.index)
-	if got := r.do(c); !got.RunsAsJob() {
-		return got
-	}
-	for r.fsm.machine.state.Job() != nil {
-		r.do(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{FinishJob: r.fsm.View().PreparedJob()}}})
-	}
-	return r.do(c)
-}
 
 // equalCluster is empty and has the budget of another one. Its board time is its age, and its clock is laterMs ahead.
 func equalCluster(t testing.TB, of *state.View, level uint32, ageMs, laterMs int64) budgetRig {

@@ -163,3 +163,15 @@ func BenchmarkHeapAfterLoading(b *testing.B) {
 		})
 	}
 }
+
+// finishJob sends a command that may become a job, and returns its last answer.
+func (r *rig) finishJob(c *boardpb.Command) *boardpb.Result {
+	c.Actor, c.IdempotencyKey = everyRole(), fmt.Sprint("job-", r.index)
+	if got := r.do(c); !got.RunsAsJob() {
+		return got
+	}
+	for r.fsm.machine.state.Job() != nil {
+		r.do(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{FinishJob: r.fsm.View().PreparedJob()}}})
+	}
+	return r.do(c)
+}

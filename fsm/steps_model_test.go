@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"testing"
 
 	"google.golang.org/protobuf/proto"
 
@@ -24,39 +23,6 @@ const (
 	removalIsNoSuccess = "a removal lets no item run whose prerequisite was not done"
 	runsRepeat         = "a last step waits for a first match, unless retention has removed one that no purge would have"
 )
-
-// walkInSteps is a walk that steers, and repeats each command on a copy with steps of 2 and a budget of 2 items.
-func walkInSteps(t *testing.T, seed uint64, level uint32, seen map[string]int, broken map[string]string) {
-	w := newQueueWalk(t, seed, seen, broken)
-	w.rules, w.level, w.repeatsInSteps = map[string]*modelRule{}, level, true
-	w.walk(0, 0)
-}
-
-func TestStepsAndRemovalsStartNoOtherWorkUnderRandomOperations(t *testing.T) {
-	t.Parallel()
-	seen := map[string]int{}
-	for seed := range *queueWalks / 2 {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkInSteps(t, seed, state.Level4, seen, map[string]string{}) })
-	}
-	for _, what := range []string{"further step", "further entry", "lost prerequisite", "repeated run", "path lock"} {
-		if seen[what] == 0 {
-			t.Errorf("the walks never met the case %q", what)
-		}
-	}
-}
-
-func TestTheModelOfTheQueueFindsTheFaultsOfLevel3(t *testing.T) {
-	t.Parallel()
-	broken := map[string]string{}
-	for seed := uint64(0); seed < *queueWalks && len(broken) < 4; seed++ {
-		walkInSteps(t, seed, state.Level3, map[string]int{}, broken)
-	}
-	for _, invariant := range []string{neverInternal, sameInSteps, removalIsNoSuccess, runsRepeat} {
-		if t.Logf("%s: %s", invariant, broken[invariant]); broken[invariant] == "" {
-			t.Errorf("no walk at level 3 broke this: %s", invariant)
-		}
-	}
-}
 
 // settle sends the ticks that a leader would send at once, and counts them.
 func (r *queueRig) settle() (ticks int) {

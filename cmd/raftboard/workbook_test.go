@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -16,7 +17,16 @@ func cmdWorkbook(ts *testscript.TestScript, _ bool, args []string) {
 		_, err := book.NewSheet(name)
 		ts.Check(err)
 		for i, cell := range strings.Split(cells, ",") {
-			ts.Check(book.SetCellStr(name, fmt.Sprint("A", i+1), cell))
+			switch at := fmt.Sprint("A", i+1); cell {
+			case "merged": // with the cell above, in a row that is not empty
+				ts.Check(errors.Join(book.MergeCell(name, fmt.Sprint("A", i), at), book.SetCellStr(name, "B1", "more"), book.SetCellStr(name, fmt.Sprint("B", i+1), cell)))
+			case "linked":
+				ts.Check(errors.Join(book.SetCellStr(name, at, cell), book.SetCellHyperLink(name, at, "https://example.org/", "External")))
+			case "hidden":
+				ts.Check(errors.Join(book.SetCellStr(name, at, cell), book.SetRowVisible(name, i+1, false)))
+			default:
+				ts.Check(book.SetCellStr(name, at, cell))
+			}
 		}
 	}
 	ts.Check(book.SaveAs(ts.MkAbs(args[0])))

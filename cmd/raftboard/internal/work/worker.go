@@ -61,7 +61,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
-  RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited since`,
+  RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited`,
 		Example: `raftboard post claims/greet hello --text
 raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z
 raftboard post claims/echo hello --text
