@@ -22,8 +22,8 @@ const (
 // InboxQuery chooses the messages to a name, the answers to one message, or the open questions to a person.
 type InboxQuery struct {
 	Name      string
-	After     *uint64  // nil: the name's read position, or the start of the answers or questions
-	ReadAhead []uint64 // with After: messages to leave out of an inbox
+	After     *uint64   // nil: the name's read position, or the start of the answers or questions
+	ReadAhead *[]uint64 // with After: messages to leave out of an inbox; a pointer keeps the type comparable
 	Limit     uint32
 	AnswersTo uint64
 	Questions bool
@@ -53,7 +53,7 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 		after = *q.After
 	} else if q.AnswersTo == 0 && !q.Questions {
 		after, _ = b.ReadPositions(q.Name)
-		q.ReadAhead = b.ReadAhead(q.Name)
+		q.ReadAhead = new(b.ReadAhead(q.Name))
 		if planted.Bug("M59") && after > 0 {
 			after++
 		}
@@ -67,7 +67,7 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
 	default:
 		b.Inbox(q.Name, after, func(p *boardpb.Posted) bool {
-			return slices.Contains(q.ReadAhead, p.Message.Sequence) || !IsForSession(b, p, q.Name, q.Loop) || each(p)
+			return q.ReadAhead != nil && slices.Contains(*q.ReadAhead, p.Message.Sequence) || !IsForSession(b, p, q.Name, q.Loop) || each(p)
 		})
 	}
 }

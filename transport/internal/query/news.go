@@ -43,7 +43,7 @@ func (n news) answer() *wirepb.NewsAnswer {
 	if !n.wholeBoard {
 		return out
 	}
-	transcript.InboxQuery{Name: n.name, After: &n.afterMessage, ReadAhead: n.readAhead, Loop: n.loop}.Each(n.b, func(p *boardpb.Posted) bool {
+	transcript.InboxQuery{Name: n.name, After: &n.afterMessage, ReadAhead: &n.readAhead, Loop: n.loop}.Each(n.b, func(p *boardpb.Posted) bool {
 		if from := p.Message.Author.GetId(); len(out.Senders) < sendersNamed && !slices.Contains(out.Senders, from) {
 			out.Senders = append(out.Senders, from)
 		}

@@ -23,7 +23,7 @@ func readLocks(b *state.Board, q *wirepb.LocksQuery, answer *wirepb.ReadResponse
 
 func inboxQuery(actor *boardpb.Actor, q *wirepb.InboxQuery) transcript.InboxQuery {
 	return transcript.InboxQuery{Name: cmp.Or(q.Name, state.Principal(actor)), After: q.After, Limit: q.Limit, AnswersTo: q.AnswersTo,
-		Questions: q.Questions, Loop: q.Loop, ReadAhead: q.ReadAhead}
+		Questions: q.Questions, Loop: q.Loop, ReadAhead: &q.ReadAhead}
 }
 
 // checkReadAhead bounds a list that every message of an inbox is looked up in.
@@ -36,7 +36,7 @@ func checkReadAhead(messages []uint64) *boardpb.Result {
 
 func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	q := inboxQuery(actor, request)
-	if refused := cmp.Or(checkReadAhead(q.ReadAhead), q.Check(b)); refused != nil {
+	if refused := cmp.Or(checkReadAhead(request.ReadAhead), q.Check(b)); refused != nil {
 		return refused
 	}
 	rows, more := transcript.Inbox(b, q)
