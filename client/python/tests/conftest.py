@@ -11,8 +11,17 @@ from cluster import Cluster, forget_environment, program
 from relay import Relay
 
 import raftboard
+from raftboard._engine import engine
 
 forget_environment()
+
+
+@pytest.fixture(autouse=True)
+def cancel_cleanups():
+    """A client whose node is gone tries to give its leases back for a minute, and would then warn in a later test."""
+    yield
+    for cleanup in engine().cleanups.copy():
+        cleanup.cancel()
 
 
 @pytest.fixture(scope="session")
