@@ -58,6 +58,16 @@ def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeyp
         assert full.paths[-1] == "AGENTS.md"
 
 
+def test_links_count_from_the_tree_around_a_submodule(board, tmp_path, monkeypatch):
+    for tree in tmp_path, tmp_path / "lib":
+        (tree / ".git").mkdir(parents=True)
+    (tmp_path / ".gitmodules").write_text('[submodule "lib"]\n\tpath = lib\n')
+    (tmp_path / "lib/CLAUDE.md").symlink_to("AGENTS.md")
+    monkeypatch.chdir(tmp_path / "lib")
+    with board.lock("lib/CLAUDE.md") as lock:
+        assert lock.paths == ["lib/CLAUDE.md", "lib/AGENTS.md"]
+
+
 def test_a_block_that_was_not_entered_does_not_pass_for_a_grant(board, options):
     for client, statement in (board, "`with "), (raftboard.AsyncBoard(**options), "`async with "):
         with pytest.raises(TypeError, match=statement):

@@ -47,4 +47,16 @@ def _work_tree() -> Path | None:
         here = Path.cwd().resolve()
     except OSError:  # The directory was removed.
         return None
-    return next((folder for folder in (here, *here.parents) if os.path.lexists(folder / ".git")), None)
+    trees = [folder for folder in (here, *here.parents) if os.path.lexists(folder / ".git")]
+    while len(trees) > 1 and _is_submodule(trees[0], trees[1]):  # Its paths count from the outer tree.
+        del trees[0]
+    return trees[0] if trees else None
+
+
+def _is_submodule(tree: Path, outer: Path) -> bool:
+    try:
+        listed = (outer / ".gitmodules").read_text("utf-8", "replace")
+    except OSError:
+        return False
+    settings = (line.partition("=") for line in listed.splitlines())
+    return any(name.strip() == "path" and outer / path.strip().strip('"') == tree for name, _, path in settings)
