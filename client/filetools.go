@@ -71,7 +71,7 @@ const viewBytes = 24_000
 
 func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, error) {
 	r, err := box.w.viewFile(ctx, &boardpb.FileView{Path: in.Path, ViewRange: in.ViewRange, MaxBytes: viewBytes})
-	if belowLevel3(err) {
+	if belowLevelOfField(err) {
 		r, err = box.w.ViewFile(ctx, in.Path, in.ViewRange...)
 	}
 	// The board takes no range for a directory, and a model needs one to continue a long listing.
@@ -81,8 +81,8 @@ func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, 
 	return r, err
 }
 
-// belowLevel3 reports that the cluster refuses a field of feature level 3, or did when the first try arrived.
-func belowLevel3(err error) bool {
+// belowLevelOfField reports that the cluster refuses a field of a higher feature level, or did when the first try arrived.
+func belowLevelOfField(err error) bool {
 	return errors.Is(err, ErrNotActive) || errors.Is(err, ErrRequestIDReused)
 }
 

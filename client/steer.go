@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/partway"
 	"raftboard/internal/stepkey"
@@ -17,7 +19,7 @@ const maxSelectedKeys = 1024
 type Selection struct {
 	// Pattern passes over the items that cannot be changed, and Steered counts them. A single key is refused instead.
 	Pattern string
-	// Keys stand instead of a pattern. Each 1,024 are an operation of their own, and workers can claim between two. So put
+	// Keys stand instead of a pattern. Below feature level 4, workers can claim after each 1,024 of them. There, put
 	// the items that wait for others first for Cancel, and last for Retry.
 	Keys []string
 	// Statuses replaces the statuses that the operation takes by default.
@@ -118,14 +120,27 @@ func keyList(keys *[]string) *boardpb.KeyList {
 	return &boardpb.KeyList{Keys: *keys}
 }
 
+// firstKeys returns as many of the keys as one command may name, in the order that it needs.
+func firstKeys(keys []string) []string {
+	return slices.Sorted(slices.Values(keys[:min(len(keys), maxSelectedKeys)]))
+}
+
 // steer sends the steps of one operation. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	ctx = partway.Track(ctx)
 	from, upToRev := "", items.UpToRev
 	for rest := withoutRepeats(items.Keys); ; {
-		part := rest[:min(len(rest), maxSelectedKeys)]
-		res, err := requireOK(b.Do(ctx, command(&boardpb.Selection{Pattern: items.Pattern, Keys: slices.Sorted(slices.Values(part)),
-			Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun})))
+		part := firstKeys(rest)
+		step := &boardpb.Selection{Pattern: items.Pattern, Keys: part, Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun}
+		if len(rest) > len(part) && !items.DryRun {
+			step.NextKey = firstKeys(rest[len(part):])[0]
+		}
+		res, err := requireOK(b.Do(ctx, command(step)))
+		if step.NextKey != "" && belowLevelOfField(err) {
+			step = proto.CloneOf(step)
+			step.NextKey = ""
+			res, err = requireOK(b.Do(ctx, command(step)))
+		}
 		if err != nil {
 			return total, ofAllSteps(ctx, err)
 		}

@@ -99,6 +99,34 @@ func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
 	}
 }
 
+func TestALongListOfKeysStartsNothingBetweenItsPartsEvenIfTheLeaderDies(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx, items := newJobBoard(t, 3, 4, jobSettings(0, 0)), t.Context(), jobItems(2*client.MaxSelectedKeys)
+		items = append(items, &boardpb.Item{Key: "jobs/deploy", After: []string{items[0].Key}})
+		b.postAll(items...)
+		idle, granted := b.loop(), make(chan *client.Lease)
+		go func() {
+			lease, _, _ := idle.Claim(ctx, "jobs/deploy", client.ClaimOptions{Wait: 20 * time.Second})
+			granted <- lease
+		}()
+		time.Sleep(time.Second)
+		all := client.Selection{Progress: func(did client.Steered) {
+			if did.Changed == client.MaxSelectedKeys {
+				b.cluster.Kill(b.cluster.Leader())
+			}
+			time.Sleep(400 * time.Millisecond) // a slow link
+		}}
+		for _, item := range items {
+			all.Keys = append(all.Keys, item.Key)
+		}
+		did, err := b.Cancel(ctx, all, client.CancelOptions{})
+		if lease := <-granted; err != nil || did != (client.Steered{Changed: uint64(len(items))}) || lease != nil {
+			t.Errorf("the cancel gave %+v, %v; the deploy started: %t", did, err, lease != nil)
+		}
+	})
+}
+
 func TestACancelReachesDependentsAndARetryBringsALongChainBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

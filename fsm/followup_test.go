@@ -169,3 +169,33 @@ func TestUnderHooksTheBoardWaitsForEachStepAndGrantsNothingMeanwhile(t *testing.
 		}
 	}
 }
+
+func TestClaimsWaitForTheNextPartOfAListUntilItsCallerHasGone(t *testing.T) {
+	for ending, granted := range map[string]uint64{"sent": 0, "rejected": 1, "sent by another": 1, "dry run": 1} {
+		r := newRoomyQueue(t)
+		r.postPairs(1)
+		r.run("claim_next claims/deploy-* wait=60s key=idle")
+		r.must(`op cancel_items {items {keys: "claims/build-0" next_key: "claims/deploy-0"}}`)
+		r.settle()
+		r.fsm = r.restored()
+		next := r.command(`op cancel_items {items {keys: "claims/deploy-0"}}`)
+		switch ending {
+		case "rejected":
+			next.Hooked = &boardpb.Hooked{Rejected: "no"}
+		case "sent by another":
+			next = &boardpb.Command{Board: next.Board, Actor: &boardpb.Actor{Principal: "another", Roles: next.Actor.Roles}, Op: next.Op}
+		case "dry run":
+			next.GetCancelItems().Items.DryRun = true
+		}
+		if r.board().Head().Counters.Claims > 0 {
+			t.Fatal("an item was granted between two parts")
+		}
+		if r.apply(next).WaitsForJob() {
+			r.now += 5000
+		}
+		r.apply(tickCommand())
+		if r.settle(); r.board().Unsettled() || r.board().Head().Counters.Claims != granted {
+			t.Errorf("%s: the board has %v", ending, r.board().Counts()[0])
+		}
+	}
+}

@@ -26,7 +26,7 @@ func (m *machine) settleAll() {
 func (m *machine) settle(name string, units int) {
 	s := m.state
 	s.Budget().Within(units, func() {
-		for more := s.Unsettled(name) && !s.AwaitsCaller(name); more; more = s.Unsettled(name) && !s.Budget().Spent() {
+		for first := true; s.Unsettled(name) && !s.AwaitsCaller(name) && (first || !s.Budget().Spent()); first = false {
 			x := s.BeginTxn(name, s.Steering(name))
 			if x.Command() != nil {
 				steer.CarryOn(x)

@@ -80,6 +80,17 @@ func stateShapes() []stateShape {
 				r.steerAll("edit_items", "ITEM_STATUS_BLOCKED", fmt.Sprint("priority: ", i%9))
 			}
 		}},
+		{"replaced needs", func(r budgetRig, n int) {
+			for list := range 2 {
+				r.must(`enqueue {%s}`, repeatNumbered(fmt.Sprintf(`items {key: "claims/%d-%%060d" value: "1"} `, list), 100))
+			}
+			for i := range 100 * (n / 5) {
+				if i%100 == 0 {
+					r.must(`enqueue {items {key: "claims/last-%d" value: "1"}}`, i/100)
+				}
+				r.must(`edit_items {items {pattern: "claims/last-%d"} needs {%s}}`, i/100, repeatNumbered(fmt.Sprintf(`keys: "claims/%d-%%060d" `, i%3%2), 100))
+			}
+		}},
 		{"partial work", func(r budgetRig, n int) {
 			r.mustPost(n, 8)
 			loop := r.must(`loop_open {}`).Loop

@@ -27,6 +27,7 @@ func itemsOp[O interface {
 }](op operation[O]) *descriptor {
 	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallSteered
 	op.keys = func(o O) []string { return selected(o.GetItems()) } // a pattern names no lease
+	op.usesLevel4 = func(o O) bool { return o.GetItems().GetNextKey() != "" }
 	if op.reach == nil {
 		op.reach = func(o O) Reach { return Reach{Keys: selected(o.GetItems())} }
 	}
@@ -64,6 +65,9 @@ func checkSelection(s *boardpb.Selection, takes string, allowed func(boardpb.Ite
 		if status <= 0 || status > boardpb.ItemStatus_ITEM_STATUS_CANCELLED || !allowed(status) {
 			return bad("status", "%s items are not taken here; %s", status.Word(), takes)
 		}
+	}
+	if s.NextKey != "" && (len(s.Keys) == 0 || state.CheckKey(s.NextKey) != "") {
+		return bad("next_key", "give it only with keys, and name the first key of the next command")
 	}
 	if s.From != "" && state.CheckKey(s.From) != "" {
 		return bad("from", "give the key of the answer to the step before")

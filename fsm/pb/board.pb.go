@@ -6745,12 +6745,14 @@ func (x *Purge) GetCancelled() bool {
 type Selection struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A pattern passes over the items that it cannot change. A pattern without a star is a key, and is refused instead.
-	Pattern       string       `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	Keys          []string     `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`                                                    // instead of a pattern: at most 1,024, ascending; they are passed over as a pattern's are
-	Statuses      []ItemStatus `protobuf:"varint,3,rep,packed,name=statuses,proto3,enum=raftboard.board.v1.ItemStatus" json:"statuses,omitempty"` // none: the default of the command
-	From          string       `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	UpToRev       uint64       `protobuf:"varint,5,opt,name=up_to_rev,json=upToRev,proto3" json:"up_to_rev,omitempty"` // leave out items that changed after this rev; the next step gives the answer's version here
-	DryRun        bool         `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`      // only count
+	Pattern  string       `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Keys     []string     `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`                                                    // instead of a pattern: at most 1,024, ascending; they are passed over as a pattern's are
+	Statuses []ItemStatus `protobuf:"varint,3,rep,packed,name=statuses,proto3,enum=raftboard.board.v1.ItemStatus" json:"statuses,omitempty"` // none: the default of the command
+	From     string       `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	UpToRev  uint64       `protobuf:"varint,5,opt,name=up_to_rev,json=upToRev,proto3" json:"up_to_rev,omitempty"` // leave out items that changed after this rev; the next step gives the answer's version here
+	DryRun   bool         `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`      // only count
+	// A longer list goes on with a command whose keys begin with this one. Claims wait up to 5 s for it (feature level 4).
+	NextKey       string `protobuf:"bytes,7,opt,name=next_key,json=nextKey,proto3" json:"next_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6825,6 +6827,13 @@ func (x *Selection) GetDryRun() bool {
 		return x.DryRun
 	}
 	return false
+}
+
+func (x *Selection) GetNextKey() string {
+	if x != nil {
+		return x.NextKey
+	}
+	return ""
 }
 
 // CancelItems withdraws items that are not done. It ends the lease of a holder in the same commit.
@@ -10068,10 +10077,11 @@ type Lease struct {
 	Poster          string   `protobuf:"bytes,46,opt,name=poster,proto3" json:"poster,omitempty"`                                           // who posted it, once somebody else has replaced its input
 	LockFor         string   `protobuf:"bytes,47,opt,name=lock_for,json=lockFor,proto3" json:"lock_for,omitempty"`                          // of a lock on a path: it ends with the lease of this item
 	// Feature level 4.
-	LostNeed      uint32   `protobuf:"varint,48,opt,name=lost_need,json=lostNeed,proto3" json:"lost_need,omitempty"`              // of a done or cancelled item: which of its needs, from 1, was removed before it was done
-	ExpectedBy    []uint64 `protobuf:"varint,49,rep,packed,name=expected_by,json=expectedBy,proto3" json:"expected_by,omitempty"` // expected_dependents by list: a hash of the list above, and the count in the lower 32 bits
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LostNeed          uint32   `protobuf:"varint,48,opt,name=lost_need,json=lostNeed,proto3" json:"lost_need,omitempty"`                              // of a done or cancelled item: which of its needs, from 1, was removed before it was done
+	ExpectedBy        []uint64 `protobuf:"varint,49,rep,packed,name=expected_by,json=expectedBy,proto3" json:"expected_by,omitempty"`                 // expected_dependents by list: a hash of the list above, and the count in the lower 32 bits
+	ReplacedListBytes uint64   `protobuf:"varint,50,opt,name=replaced_list_bytes,json=replacedListBytes,proto3" json:"replaced_list_bytes,omitempty"` // a running total of the needs and after that were replaced, for the memory budget
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
@@ -10445,6 +10455,13 @@ func (x *Lease) GetExpectedBy() []uint64 {
 		return x.ExpectedBy
 	}
 	return nil
+}
+
+func (x *Lease) GetReplacedListBytes() uint64 {
+	if x != nil {
+		return x.ReplacedListBytes
+	}
+	return 0
 }
 
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
@@ -15516,14 +15533,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x17\n" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12!\n" +
 	"\fkeep_results\x18\x06 \x01(\bR\vkeepResults\x12\x1c\n" +
-	"\tcancelled\x18\a \x01(\bR\tcancelled\"\xbe\x01\n" +
+	"\tcancelled\x18\a \x01(\bR\tcancelled\"\xd9\x01\n" +
 	"\tSelection\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12:\n" +
 	"\bstatuses\x18\x03 \x03(\x0e2\x1e.raftboard.board.v1.ItemStatusR\bstatuses\x12\x12\n" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x1a\n" +
 	"\tup_to_rev\x18\x05 \x01(\x04R\aupToRev\x12\x17\n" +
-	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"z\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12\x19\n" +
+	"\bnext_key\x18\a \x01(\tR\anextKey\"z\n" +
 	"\vCancelItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1e\n" +
@@ -15859,7 +15877,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\x12\x1b\n" +
 	"\tinput_ref\x18\n" +
 	" \x01(\tR\binputRef\x12#\n" +
-	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\"\xbb\f\n" +
+	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\"\xeb\f\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -15920,7 +15938,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\block_for\x18/ \x01(\tR\alockFor\x12\x1b\n" +
 	"\tlost_need\x180 \x01(\rR\blostNeed\x12\x1f\n" +
 	"\vexpected_by\x181 \x03(\x04R\n" +
-	"expectedByB\v\n" +
+	"expectedBy\x12.\n" +
+	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytesB\v\n" +
 	"\t_priority\"\xe0\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +

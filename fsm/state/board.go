@@ -34,7 +34,7 @@ type board struct {
 	sum     Sum // of all of these
 	counted Sum // of the head, as it is in the state's sum
 	isStale bool
-	retried int    // states of leases that cost retryMemory
+	surplus int    // the sum of surplusOfLease
 	memory  uint64 // its price, as it is in the state's total
 
 	exempt       uint64 // the part of that which is exempt from the reserve

@@ -40,7 +40,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.EarlierAttempts, to.Cancelled, to.Assignee, to.After = l.EarlierAttempts, l.Cancelled, l.Assignee, l.After
 	to.Awaiting, to.Unmatched, to.NeedsPos, to.TimeLimitMs = l.Awaiting, l.Unmatched, l.NeedsPos, l.TimeLimitMs
 	to.Retried, to.Poster, to.LockFor = l.Retried, l.Poster, l.LockFor
-	to.LostNeed, to.ExpectedBy = l.LostNeed, l.ExpectedBy
+	to.LostNeed, to.ExpectedBy, to.ReplacedListBytes = l.LostNeed, l.ExpectedBy, l.ReplacedListBytes
 	return to
 }
 

@@ -136,7 +136,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 		x.s.rememberLease(b, l)
 		b.indexItem(l, next.now)
 	}
-	b.retried += retriedStates(next, l) - retriedStates(rec, old)
+	b.surplus += surplusOfLease(next, l) - surplusOfLease(rec, old)
 	b.leasesExempt += exemptOfLease(next, l) - exemptOfLease(rec, old)
 	b.followNeeds(key, old, l)
 	b.followSentBack(key, old.GetRetried(), l.GetRetried())

@@ -260,6 +260,7 @@ func (e *encoder) writeSteering(v *boardpb.Lease) {
 		e.u64(49)
 		e.u64s(v.ExpectedBy)
 	}
+	e.added(50, v.ReplacedListBytes)
 }
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {

@@ -32,7 +32,10 @@ func (s *State) Steering(board string) *boardpb.Command {
 	return s.steering(board).GetCommand()
 }
 
-// AwaitsCaller tells that hooks must see that step, and that its caller may still send it. A time too far ahead
+// Steering is that of the Txn's board, as it was before the Txn.
+func (x *Txn) Steering() *boardpb.Command { return x.s.Steering(x.b.name) }
+
+// AwaitsCaller tells that only its caller can send that step, and may still do so. A time too far ahead
 // has come with a restore.
 func (s *State) AwaitsCaller(board string) bool {
 	until := s.steering(board).GetUntilTMs()
@@ -52,14 +55,19 @@ func (s *State) steering(board string) *boardpb.FollowUp {
 
 // PutSteering stores that step, or with nil ends the command.
 func (x *Txn) PutSteering(next *boardpb.Command) {
-	if f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); next != nil {
-		if next.Hooked != nil {
-			f.UntilTMs = x.T() + callerWaitMs
-		}
-		x.putFollowUp(f)
-	} else {
+	switch f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); {
+	case next == nil:
 		x.endFollowUp(f)
+	case next.Hooked != nil:
+		x.AwaitSteering(next)
+	default:
+		x.putFollowUp(f)
 	}
+}
+
+// AwaitSteering stores a step that only its caller can send.
+func (x *Txn) AwaitSteering(next *boardpb.Command) {
+	x.putFollowUp(&boardpb.FollowUp{Kind: steeringLeft, Command: next, UntilTMs: x.T() + callerWaitMs})
 }
 
 // Steered returns the counts of a command, or nil. Change only a copy of them.

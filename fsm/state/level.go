@@ -114,6 +114,7 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Previous":       10,
 	"Retried":        6,
 	"MarkRead":       3,
+	"Selection":      7,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -90,7 +90,7 @@ func (b *board) priced() uint64 {
 	}
 	records := messageTable.on(b).len() + markTable.on(b).len() + executionTable.on(b).len() + sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
-		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + retryMemory*b.retried + recordMemory*records +
+		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + b.surplus + recordMemory*records +
 		b.bookkeepingMemory()
 	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
 		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + uploadMemory(b.newestPart())
@@ -110,6 +110,11 @@ func retriedStates(rec storedLease, l *boardpb.Lease) int {
 		return 0
 	}
 	return 1 + rec.earlier()
+}
+
+// surplusOfLease is what the states of a lease cost beyond their fixed prices.
+func surplusOfLease(rec storedLease, l *boardpb.Lease) int {
+	return retryMemory*retriedStates(rec, l) + replacedListsMemory(rec, l, MaxLeaseStates)
 }
 
 // reprice brings the state's total up to date after a change of a board.

@@ -190,6 +190,7 @@ func (r *reader) steering(l *boardpb.Lease) {
 	if l.LostNeed, l.ExpectedBy = uint32(r.added(48)), nil; r.has(49) {
 		l.ExpectedBy = r.u64s()
 	}
+	l.ReplacedListBytes = r.added(50)
 }
 
 func (r *reader) kept(k *boardpb.Kept) {

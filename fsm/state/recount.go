@@ -94,12 +94,12 @@ func (b *board) recountCites() {
 // recountLeases indexes the leases, and collects their earlier states.
 func (b *board) recountLeases(old *replacedList) {
 	var peek leasePeek
-	b.retried, b.leasesExempt, b.unindexed = 0, 0, 0
+	b.surplus, b.leasesExempt, b.unindexed = 0, 0, 0
 	var followers []*packed // their groups count the items by themselves, so they come last
 	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool {
 		rec := r.newest()
 		l := peek.of(rec.now)
-		b.retried += retriedStates(rec, l)
+		b.surplus += surplusOfLease(rec, l)
 		b.leasesExempt += exemptOfLease(rec, l)
 		rec.eachReplacement(func(by uint64) {
 			b.meter.spend(1)

@@ -175,7 +175,7 @@ func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePee
 	}
 	b.putLease(0, key, rec)
 	stored := b.storedLease(key)
-	b.unindexed += historyMemory*stored.earlier() + retryMemory*retriedStates(stored, l)
+	b.unindexed += historyMemory*stored.earlier() + surplusOfLease(stored, l)
 	b.leasesExempt += exemptOfLease(stored, l)
 	return sum
 }

@@ -51,13 +51,15 @@ func countsFor(x *state.Txn) *boardpb.Steered {
 }
 
 // Continues tells whether the Txn's command is a later step of one that the board knows.
-func Continues(x *state.Txn) bool { return countsFor(x) != nil }
+func Continues(x *state.Txn) bool { return countsFor(x) != nil || isAwaitedPart(x) }
 
 // EndAwaited ends the command whose step the board has waited for, if the Txn's command is that step.
 func EndAwaited(x *state.Txn) {
 	if counts := countsFor(x); counts != nil && !counts.Ended && x.AwaitsCaller() {
 		x.PutSteering(nil)
 		x.DropSteered(counts.Id)
+	} else if isAwaitedPart(x) {
+		x.PutSteering(nil)
 	}
 }
 
@@ -82,6 +84,8 @@ func begin(x *state.Txn) *boardpb.Result {
 			x.PutSteered(earlier)
 		}
 		x.PutSteered(&boardpb.Steered{Id: id, Told: r.Key, From: r.Key})
+	} else if r.Outcome == boardpb.Outcome_OUTCOME_OK {
+		endPart(x)
 	}
 	return r
 }
@@ -96,7 +100,7 @@ func nextStep(c *boardpb.Command, r *boardpb.Result) *boardpb.Command {
 // so the caller sends it next and hears the refusal for itself.
 func CarryOn(x *state.Txn) {
 	c := x.Command()
-	if selectionOf(c) == nil || board.Check(c) != nil { // only in a forged file
+	if awaitedKey(c) != "" || selectionOf(c) == nil || board.Check(c) != nil { // its caller has gone, or it is from a forged file
 		x.PutSteering(nil)
 		return
 	}
@@ -113,10 +117,13 @@ func CarryOn(x *state.Txn) {
 	} else {
 		x.Discard()
 	}
-	if x.PutSteered(counts); counts.Ended {
-		x.PutSteering(nil)
-	} else {
+	switch x.PutSteered(counts); {
+	case !counts.Ended:
 		x.PutSteering(nextStep(c, r))
+	case counts.From == "":
+		endPart(x)
+	default:
+		x.PutSteering(nil)
 	}
 }
 
