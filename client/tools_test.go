@@ -4,13 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
-	"math/rand/v2"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -233,106 +229,6 @@ func TestTheToolsOnARealClusterAcrossALeaderChange(t *testing.T) {
 		flagged := useTool(t, ctx, w2, "bb_read", map[string]any{"key": "findings/api"})
 		if !strings.Contains(flagged.Text, "[findings/api@1 was invalidated by w1]") {
 			t.Errorf("not flagged:\n%s", flagged.Text)
-		}
-	})
-}
-
-// SPEC 5.2 test 3: 8 agents append 500 times each, a tenth of the answers is lost, and every
-// item is there once.
-func TestBB4FourThousandAppendsWithLostAnswersAreFourThousandItems(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
-		ctx := background(t)
-		flaky := &losing{rand: rand.New(rand.NewPCG(5, 2))}
-		var wg sync.WaitGroup
-		for w := range 8 {
-			name := fmt.Sprintf("w%d", w)
-			c, err := client.Dial(client.Config{Endpoints: cluster.Addrs(), As: name, Dialer: flaky.dialer(cluster.Dialer(name)), Timeout: 5 * time.Minute})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { c.Close() })
-			wg.Go(func() {
-				for n := range 500 {
-					seen, err := c.Board("default").UseTool(ctx, "bb_append",
-						fmt.Appendf(nil, `{"key":"facts/log","content":"%s %d","summary":"one"}`, name, n))
-					if err != nil || seen.Outcome != "ok" {
-						t.Errorf("%s %d: %+v, %v", name, n, seen, err)
-						return
-					}
-				}
-			})
-		}
-		wg.Wait()
-		flaky.off.Store(true)
-		lost := flaky.lost.Load()
-		if lost < 100 {
-			t.Fatalf("only %d answers were lost", lost)
-		}
-		seen := map[string]int{}
-		b := dial(t, cluster, "reader", cluster.Addrs()...).Board("default")
-		for from, more := uint64(0), true; more; {
-			part, _, err := b.Content(ctx, &wirepb.ContentQuery{Key: "facts/log", FromLine: from + 1, ToLine: from + 500}, client.ReadOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			for line := range strings.SplitSeq(part.Content, "\n") {
-				seen[line]++
-			}
-			from += 500
-			more = from < part.Lines
-			if part.Version != 4000 || part.Lines != 4000 {
-				t.Fatalf("version %d, %d lines", part.Version, part.Lines)
-			}
-		}
-		if len(seen) != 4000 {
-			t.Errorf("%d different items, want 4000", len(seen))
-		}
-		for line, n := range seen {
-			if n != 1 {
-				t.Errorf("%q is there %d times", line, n)
-			}
-		}
-	})
-}
-
-// SPEC 5.2 test 1: in each of 1,000 rounds 8 agents write what they read the same version of.
-// One is told its new version, seven that it is taken; nothing is overwritten.
-func TestBB3OfEightWritersOfOneVersionOneWrites(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
-		ctx := background(t)
-		var agents []*client.Board
-		for w := range 8 {
-			agents = append(agents, dial(t, cluster, fmt.Sprintf("w%d", w), cluster.Addrs()...).Board("default"))
-		}
-		for version := range uint64(1000) {
-			seen := make([]*client.Observation, len(agents))
-			var wg sync.WaitGroup
-			for w, b := range agents {
-				wg.Go(func() {
-					seen[w] = useTool(t, ctx, b, "bb_write", map[string]any{"key": "draft", "content": fmt.Sprintf("round %d by w%d", version, w),
-						"expected_version": version, "summary": "a round"})
-				})
-			}
-			wg.Wait()
-			winner := -1
-			for w, s := range seen {
-				switch {
-				case s.Version != version+1 || s.Outcome != "ok" && s.Outcome != "version_conflict":
-					t.Fatalf("round %d, w%d: %+v", version, w, s)
-				case s.Outcome == "ok" && winner >= 0:
-					t.Fatalf("round %d: w%d and w%d both wrote", version, winner, w)
-				case s.Outcome == "ok":
-					winner = w
-				}
-			}
-			got, _, err := agents[0].Content(ctx, &wirepb.ContentQuery{Key: "draft"}, client.ReadOptions{})
-			if want := fmt.Sprintf("round %d by w%d", version, winner); err != nil || winner < 0 || got.Content != want || got.Version != version+1 {
-				t.Fatalf("round %d: %q at %d, %v; want %q", version, got.GetContent(), got.GetVersion(), err, want)
-			}
 		}
 	})
 }

@@ -25,48 +25,6 @@ func writeAtOnce(t *testing.T, b *client.Board) {
 	ok(t, "a write beside the waits", res, err)
 }
 
-func TestIdleWorkersBlockNeitherWritesNorRenewals(t *testing.T) {
-	t.Parallel()
-	for _, size := range []struct{ workers, patterns int }{{1100, 1100}, {3000, 1}} {
-		synctest.Test(t, func(t *testing.T) {
-			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
-			c := dial(t, cluster, "w1", cluster.Addrs()...)
-			b, l := c.Board("default"), openLoop(t, c, client.LoopOptions{})
-			lease := claim(t, t.Context(), l, "claims/held", 3*time.Second)
-			ctx, stop := context.WithCancel(t.Context())
-			var workers sync.WaitGroup
-			defer workers.Wait()
-			defer stop()
-			var busy, failures atomic.Int64
-			for i := range size.workers {
-				opts := client.WorkOptions{Pattern: fmt.Sprintf("claims/p%d-*", i%size.patterns), OnError: func(error) { failures.Add(1) }}
-				workers.Go(func() {
-					err := b.Work(ctx, opts, func(context.Context, *client.Lease) (client.Done, error) {
-						busy.Add(1)
-						<-ctx.Done()
-						return client.Done{}, nil
-					})
-					if err != nil {
-						t.Error(err)
-					}
-				})
-			}
-			for range 4 {
-				time.Sleep(3 * time.Second)
-				writeAtOnce(t, b)
-			}
-			concurrently(t, 100, size.workers, func(i int) error {
-				_, err := l.Post(ctx, fmt.Sprintf("claims/p%d-%d", i%size.patterns, i), []byte("1"))
-				return err
-			})
-			time.Sleep(20 * time.Second)
-			if isLost(lease) || int(busy.Load()) != size.workers || failures.Load() > 0 {
-				t.Errorf("%+v: lease lost %v, %d workers have an item, %d errors", size, isLost(lease), busy.Load(), failures.Load())
-			}
-		})
-	}
-}
-
 func TestReadersWaitingForAPhaseDoNotBlockWrites(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

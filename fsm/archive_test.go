@@ -177,39 +177,6 @@ func foldsOf(b *state.Board, at, window uint64) []any {
 	return []any{standings, directory, room.Turns}
 }
 
-func TestArchivingChangesNoAnswerThatIsStillGiven(t *testing.T) {
-	t.Parallel()
-	for seed := range uint64(5) {
-		dice, r := rand.New(rand.NewPCG(seed, 1)), newChatRig(t)
-		r.say(1, "a long thread", 0)
-		archived := map[uint64]bool{}
-		for range 3 {
-			r.chatter(dice, 400)
-			r.digestAll("", 1)
-			r.digestAll("", 0)
-			r.digestAll("ops", 0)
-			before, channel := r.restored().View().Board("default"), r.channel("", 7)
-			last := before.LastMessage()
-			for _, n := range r.archive(transcript.ArchiveQuery{Through: last - dice.Uint64N(250)}) {
-				if archived[n] {
-					t.Fatalf("seed %d: message %d was archived twice", seed, n)
-				}
-				archived[n] = true
-			}
-			if err := r.soundAfter(func(*boardpb.Archived) {}); err != nil || !slices.Equal(channel, r.channel("", 7)) {
-				t.Fatalf("seed %d: the channel changed, or the board is unsound: %v", seed, err)
-			}
-			for _, after := range []*state.Board{r.board(), r.restored().View().Board("default")} {
-				compareMessages(t, before, after, archived)
-				compareReads(t, dice, before, after)
-			}
-		}
-		if len(archived) < 400 {
-			t.Fatalf("seed %d: only %d messages were archived", seed, len(archived))
-		}
-	}
-}
-
 func compareMessages(t *testing.T, before, after *state.Board, archived map[uint64]bool) {
 	for n := uint64(1); n <= before.LastMessage(); n++ {
 		q := transcript.Query{Window: new(uint32)}

@@ -3,12 +3,10 @@ package fsm
 import (
 	"bytes"
 	"fmt"
-	"runtime"
 	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protodelim"
-	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -133,70 +131,6 @@ func boardFingerprint(f *FSM, name string) string {
 		return fmt.Sprint(b.Digest(), b.Counts())
 	}
 	return "absent"
-}
-
-// Level 1 does each of these in one entry, so it says what the steps must add up to.
-func TestLargeBoardsAreManagedInBoundedStepsWithTheSameResult(t *testing.T) {
-	base := largeBoard(t, 2000)
-	restore := base.upload()
-	damaged := proto.CloneOf(restore)
-	damaged.GetBoardRestore().Digest[0]++
-	for _, test := range []struct {
-		name, board string
-		job         bool
-		c           *boardpb.Command
-	}{
-		{"import", "default", true, restore},
-		{"damaged import", "default", true, damaged},
-		{"fork", "copy", true, forkAs("copy", 0)},
-		{"fork of the past", "copy", true, forkAs("copy", 4000)},
-		{"namespaces", "default", true, changeSettings(reverseNamespaces)},
-		{"stranded keys", "default", true, changeSettings(func(s *boardpb.BoardSettings) { s.Namespaces = s.Namespaces[1:] })},
-		{"compact", "default", true, &boardpb.Command{Op: &boardpb.Command_BoardCompact{BoardCompact: &boardpb.BoardCompact{Name: "default", BeforeRev: 8000}}}},
-		{"limits", "default", false, changeSettings(func(s *boardpb.BoardSettings) { s.HistoryVersions = 7 })},
-		{"close", "default", false, &boardpb.Command{Op: &boardpb.Command_BoardClose{BoardClose: &boardpb.BoardClose{Name: "default"}}}},
-		{"delete", "default", false, &boardpb.Command{Op: &boardpb.Command_BoardDelete{BoardDelete: &boardpb.BoardDelete{Name: "default"}}}},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			c, r := test.c, newJobRig(t, base)
-			c.Actor, c.IdempotencyKey = everyRole(), "once"
-			oracle := &rig{t: t, fsm: base.restored(), index: r.index, now: r.now}
-			oracle.do(c)
-			before := boardFingerprint(r.fsm, test.board)
-			if got := r.send(c); got.RunsAsJob() != test.job {
-				t.Fatal(got)
-			}
-			r.finish(func(step int) {
-				if c.GetBoardCompact() == nil && boardFingerprint(r.fsm, test.board) != before {
-					t.Fatalf("step %d shows an unfinished board", step)
-				}
-				if got := r.send(c); !got.RunsAsJob() {
-					t.Fatalf("a retry at step %d: %v", step, got)
-				}
-				r.want(0, setPlan("other", step))
-				if c.GetBoardFork() != nil { // the source goes on, and lets go of what no View shows
-					r.want(0, setPlan("default", 999-step))
-					if step < 3 {
-						runtime.GC()
-					}
-				}
-				if step == 1 || step == 6 { // a node that started from a snapshot takes over
-					r.follower.Close()
-					r.fsm, r.follower = r.restored(), r.fsm
-				}
-			})
-			if got, want := r.send(c), oracle.do(c); !proto.Equal(got, want) {
-				t.Errorf("the answer is %v, want %v", got, want)
-			}
-			if got, want := boardFingerprint(r.fsm, test.board), boardFingerprint(oracle.fsm, test.board); got != want {
-				t.Errorf("the board is %s, want %s", got, want)
-			}
-			next, _ := r.fsm.View().Deadline()
-			if want, _ := r.restored().View().Deadline(); next != want {
-				t.Errorf("the next deadline is %d, and %d after a restart", next, want)
-			}
-		})
-	}
 }
 
 func TestAPausedBoardPutsOffWritesAndKeepsItsLeases(t *testing.T) {

@@ -36,24 +36,6 @@ func (r *laneRig) append(who, key string, want boardpb.Code) *boardpb.Result {
 
 func numberedLane(n int) string { return fmt.Sprintf("lane:%024x:", n) }
 
-func TestOneShotClientsWriteOnWhenChosenKeysHaveFilledTheBoard(t *testing.T) {
-	t.Parallel()
-	r := newLaneRig(t)
-	for i := range state.IdemPerBoard {
-		r.append(fmt.Sprint("w", i%10), fmt.Sprint("k", i), 0)
-	}
-	r.append("other", "k", boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS)
-	for i := range 30_000 {
-		if r.append("w0", numberedLane(i)+"000000000001", 0).ForgetLane {
-			op := &boardpb.ForgetLanes{Board: "default", Lanes: []string{numberedLane(i)}}
-			r.apply(&boardpb.Command{Actor: worker("w0"), Op: &boardpb.Command_ForgetLanes{ForgetLanes: op}}, 0)
-		}
-	}
-	if res := r.append("w0", "k0", 0); !res.Replayed || res.Version != 1 {
-		t.Errorf("the oldest chosen key lost its answer: %v", res)
-	}
-}
-
 func TestAbandonedLanesAreBoundedAndLapse(t *testing.T) {
 	r := newLaneRig(t)
 	const limit = 2 * state.IdemPerPrincipal

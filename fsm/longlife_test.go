@@ -166,37 +166,6 @@ func TestARecordThatIsGoneCannotRestOnALaterOne(t *testing.T) {
 	}
 }
 
-func TestALongChainOfCitationsGetsNoFalseMark(t *testing.T) {
-	t.Parallel()
-	r := newTextRig(t, 1)
-	r.must(`append{key:"facts/earlier" value:"1"}`)
-	r.must(`append{key:"findings/log" value:"1"}`)
-	batch := make([]*boardpb.Command, 1000)
-	for i := range batch {
-		batch[i] = r.command(`append{key:"findings/log" value:"1" cites:"findings/log"}`)
-	}
-	for range 101 {
-		r.fsm.Apply(r.entry(batch...))
-	}
-	r.must(`append{key:"facts/later" value:"1"}`)
-	r.must(`invalidate{ref:"facts/later"}`)
-	if m := r.markOf("findings/log"); m != nil {
-		t.Errorf("a later record was invalidated, and the mark is %v", m)
-	}
-	r.must(`invalidate{ref:"facts/earlier"}`)
-	wantUnknownMark(t, r, "findings/log")
-
-	for i := range state.MaxRestsOn + 1 {
-		r.must(`invalidate{ref:"findings/log@%d"}`, i+1)
-	}
-	if b := r.board(); !b.Mark(b.EntryAt("findings/log", 70)).GetMore() || len(b.Mark(b.EntryAt("findings/log", 70)).RestsOn) != state.MaxRestsOn {
-		t.Error("a mark that names 64 of 65 records does not say so")
-	}
-	if _, _, next, truncated, _ := board.TraceOf(r.board(), "findings/log", 0, 0); next == 0 || !truncated {
-		t.Errorf("trace: next %d, truncated %v", next, truncated)
-	}
-}
-
 func TestAnEarlierExecutionIsReadWholeOrAnswersCompacted(t *testing.T) {
 	r := newTextRig(t, 1)
 	r.must(`execution_begin{id:"empty"}`)

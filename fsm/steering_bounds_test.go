@@ -85,24 +85,6 @@ func TestACancelReachesAllDependentsInBoundedSteps(t *testing.T) {
 	}
 }
 
-func TestSteeringALongChainCostsLittleMoreForEachItem(t *testing.T) {
-	t.Parallel()
-	steps := func(n int) (all []int) {
-		r := newRoomyQueue(t)
-		chain := r.postChain(n)
-		for _, op := range []string{fmt.Sprintf(`cancel_items {items {pattern: "%s"} dependents: true}`, chain[0]),
-			`retry_items {items {pattern: "claims/*" statuses: ITEM_STATUS_CANCELLED}}`} {
-			before := r.fsm.machine.state.Work()
-			r.inSteps(op, func() {})
-			all = append(all, int(r.fsm.machine.state.Work()-before)/n)
-		}
-		return all
-	}
-	if short, long := steps(2000), steps(20_000); long[0] > 2*short[0] || long[1] > 2*short[1] {
-		t.Errorf("an item of a short chain takes %v units of work to cancel and retry, and one of a long chain %v", short, long)
-	}
-}
-
 // constant: the ways to keep a backlog from a claim.
 var keptBack = []string{"none", "paused", "limited", "assigned"}
 

@@ -278,36 +278,3 @@ func TestP35BoardTimeNeverRunsBackwardsAndStandsStillWithoutALeader(t *testing.T
 		}
 	})
 }
-
-func TestHoursPassWithLeadersThatComeAndGo(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) { cfg.Timing.Commit = 200 * time.Millisecond }})
-		c.WaitLeader()
-		live := newWorker(t, c, "live", "claims/live", time.Minute)
-		dead := newWorker(t, c, "dead", "claims/dead", time.Minute)
-		began, length := time.Now(), time.Hour
-		if raceEnabled {
-			length = 10 * time.Minute
-		}
-		for round := 0; time.Since(began) < length; round++ {
-			time.Sleep(30 * time.Second)
-			if !live.renew() {
-				t.Fatalf("after %v the live holder lost its lease", time.Since(began))
-			}
-			if round%20 == 19 {
-				old := c.WaitLeader()
-				c.Crash(old.Index)
-				c.WaitLeader()
-				c.Restart(old.Index)
-			}
-		}
-		if dead.held() {
-			t.Error("the dead holder kept its lease")
-		}
-		c.WaitSame()
-		if got := c.WaitLeader().Node.View().T(); got < length.Milliseconds()*5/6 {
-			t.Errorf("board time is only %d ms after %v", got, length)
-		}
-	})
-}

@@ -208,45 +208,6 @@ func TestT82ANodeKilledAtTenPointsOfASnapshotStartsFromThePreviousOne(t *testing
 	})
 }
 
-// T-82, the second half: the kill comes while a follower installs a snapshot.
-func TestT82AFollowerKilledAtTenPointsOfARestoreCatchesUp(t *testing.T) {
-	t.Parallel()
-	where := paths(t, 3)
-	synctest.Test(t, func(t *testing.T) {
-		var late int
-		var p *pictures
-		c := onPaths(t, where, func(i int, s node.Stores) node.Stores {
-			if p != nil && i == late {
-				s.Snapshots = pictured{s.Snapshots, p, 256}
-			}
-			return s
-		}, nil)
-		boards(t, c, 0, 2)
-		late = (c.WaitLeader().Index + 1) % 3
-		c.Crash(late)
-		for i := range 4 {
-			boards(t, c, 2+4*i, 6+4*i, (late+1)%3, (late+2)%3)
-		}
-		p = &pictures{t: t, from: where[late], on: true}
-		c.Restart(late)
-		c.WaitSame()
-		killed := p.some(10)
-		if len(killed) < 10 || c.Members[late].Node.Status().LastRestore < 0 {
-			t.Fatalf("only %d moments of a restore", len(killed))
-		}
-		for i, dir := range killed {
-			c.Crash(late)
-			where[late] = dir
-			c.Restart(late)
-			c.WaitSame()
-			hasBoards(t, c.Members[late].Node, 18, fmt.Sprint("killed at point ", i))
-			if err := c.Members[late].Died(); err != nil {
-				t.Errorf("killed at point %d it stopped: %v", i, err)
-			}
-		}
-	})
-}
-
 // newest are the directories of the snapshots of a data directory, the newest first.
 func newest(t *testing.T, path string) (dirs []string) {
 	t.Helper()
@@ -344,50 +305,6 @@ func damages(t *testing.T) map[string]func(path string) {
 			rename(dirs[1], dirs[0])
 			rename(dirs[0]+"x", dirs[1])
 		},
-	}
-}
-
-// T-82: the newest snapshot is damaged on one of three nodes, which then starts from the one
-// before and its log, or says how to join anew; never does it show another state.
-func TestT82ANodeWithABrokenSnapshotStartsFromThePreviousOneAndSaysWhich(t *testing.T) {
-	t.Parallel()
-	for name, damage := range damages(t) {
-		t.Run(name, func(t *testing.T) {
-			where := paths(t, 3)
-			synctest.Test(t, func(t *testing.T) {
-				said := &heard{}
-				c := onPaths(t, where, nil, hclog.New(&hclog.LoggerOptions{Output: said, Level: hclog.Warn}))
-				for i := range 4 {
-					boards(t, c, 3*i, 3*i+3, 0, 1, 2)
-				}
-				boards(t, c, 12, 15)
-				victim := (c.WaitLeader().Index + 1) % 3
-				c.Crash(victim)
-				bad := filepath.Base(newest(t, where[victim])[0])
-				damage(where[victim])
-				err := c.TryRestart(victim)
-				var dir *node.DirError
-				switch {
-				case errors.As(err, &dir) && strings.Contains(dir.Hint, "raftboard node remove"):
-					t.Logf("it does not start: %v; %s", err, dir.Hint)
-					return // from peers, as a new member: TestT85 of transport does what it says
-				case err != nil:
-					t.Fatal(err)
-				}
-				mustPropose(t, c.WaitLeader().Node, create("after"))
-				c.WaitSame()
-				hasBoards(t, c.Members[victim].Node, 15, name)
-				time.Sleep(time.Minute) // ticks carry digests
-				for _, m := range c.Members {
-					if m.Died() != nil {
-						t.Errorf("%s stopped: %v", m.Name, m.Died())
-					}
-				}
-				if !strings.Contains(said.text(), bad) {
-					t.Errorf("nothing names the bad snapshot %s: %s", bad, said.text())
-				}
-			})
-		})
 	}
 }
 

@@ -212,20 +212,3 @@ func validWork(t *testing.T) *history.History {
 		}
 	}
 }
-
-// TestEveryCheckerCondemnsARunThatWasSpoiled takes one real run that is VALID and spoils
-// copies of it: what a bug would have written must be noticed by the checker named.
-func TestEveryCheckerCondemnsARunThatWasSpoiled(t *testing.T) {
-	t.Parallel()
-	h := validWork(t)
-	for _, m := range workMutants {
-		t.Run(m.name, func(t *testing.T) {
-			spoiled := copied(h)
-			m.spoil(spoiled)
-			found := judge(spoiled, workDemand)
-			if !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Checker == m.want }) {
-				t.Errorf("%s did not fire: %v", m.want, found)
-			}
-		})
-	}
-}

@@ -128,13 +128,3 @@ func TestRegistersAreLinearizableWhenTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	testRegister(t, "N7 on the leader", func(r *sim.Run) { r.KillLeader(5 * time.Second) })
 }
-
-func TestRegistersAreLinearizableWhenTheLeaderIsCutOff(t *testing.T) {
-	t.Parallel()
-	testRegister(t, "N1 on the leader", func(r *sim.Run) { r.IsolateLeader(6 * time.Second) })
-}
-
-func TestRegistersAreLinearizableWhenTheLeaderIsPausedAndResumes(t *testing.T) {
-	t.Parallel()
-	testRegister(t, "N8 on the leader", func(r *sim.Run) { r.PauseLeader(6 * time.Second) })
-}

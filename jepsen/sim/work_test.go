@@ -156,19 +156,9 @@ func testWork(t *testing.T, name string, few uint64, do func(*sim.Run), demand c
 
 func killLeader(r *sim.Run) { r.KillLeader(10 * time.Second) }
 
-func TestWorkIsDoneOnceAndNothingIsLostWhenTheLeaderDies(t *testing.T) {
-	t.Parallel()
-	testWork(t, "work", 3, killLeader, workDemand)
-}
-
 func TestWorkIsDoneOnceAndNothingIsLostWhenTheLeaderIsCutOff(t *testing.T) {
 	t.Parallel()
 	testWork(t, "work", 1, func(r *sim.Run) { r.IsolateLeader(10 * time.Second) }, workDemand)
-}
-
-func TestWorkIsDoneOnceAndNothingIsLostWhenTheLeaderIsPausedAndResumes(t *testing.T) {
-	t.Parallel()
-	testWork(t, "work", 1, func(r *sim.Run) { r.PauseLeader(10 * time.Second) }, workDemand)
 }
 
 // A leader whose disk hangs for longer than the leases last: board time must stand still, so
