@@ -70,7 +70,7 @@ func Record() []report.Found {
 			When: "2026-11-30", How: "register × corrupt, sim", Seed: 0, Commit: "115758c",
 			What:    "two snapshots with exchanged contents were accepted, and 50 entries went missing",
 			Fixed:   "A snapshot's content names its index and term, so a node notices exchanged files.",
-			Command: "go test ./node -run TestT82ANodeWithABroken",
+			Command: "go test -tags long ./node -run TestT82ANodeWithABroken",
 		},
 		{
 			When: "2026-11-30", How: "append × corrupt, netns", Seed: 1, Commit: "ef89a7e",
