@@ -58,10 +58,12 @@ def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeyp
         assert full.paths[-1] == "AGENTS.md"
 
 
-def test_links_count_from_the_tree_around_a_submodule(board, tmp_path, monkeypatch):
-    for tree in tmp_path, tmp_path / "lib":
-        (tree / ".git").mkdir(parents=True)
-    (tmp_path / ".gitmodules").write_text('[submodule "lib"]\n\tpath = lib\n')
+@pytest.mark.parametrize(("file", "text"), [(".gitmodules", "path = lib"), ("lib/.git", "gitdir: ../.git/modules/lib")])
+def test_links_count_from_the_tree_around_a_submodule(board, tmp_path, monkeypatch, file, text):
+    for folder in ".git", "lib":
+        (tmp_path / folder).mkdir()
+    (tmp_path / "lib/.git").touch()
+    (tmp_path / file).write_text(text)
     (tmp_path / "lib/CLAUDE.md").symlink_to("AGENTS.md")
     monkeypatch.chdir(tmp_path / "lib")
     with board.lock("lib/CLAUDE.md") as lock:

@@ -54,9 +54,16 @@ def _work_tree() -> Path | None:
 
 
 def _is_submodule(tree: Path, outer: Path) -> bool:
-    try:
-        listed = (outer / ".gitmodules").read_text("utf-8", "replace")
-    except OSError:
-        return False
-    settings = (line.partition("=") for line in listed.splitlines())
+    git_dir = PurePath(_text_of(tree / ".git").strip())
+    if ".git/modules/" in git_dir.as_posix() and git_dir.parent.name != "worktrees":
+        return True
+    # A clone that was added in place keeps its .git directory.
+    settings = (line.partition("=") for line in _text_of(outer / ".gitmodules").splitlines())
     return any(name.strip() == "path" and outer / path.strip().strip('"') == tree for name, _, path in settings)
+
+
+def _text_of(file: Path) -> str:
+    try:
+        return file.read_text("utf-8", "replace")
+    except OSError:
+        return ""
