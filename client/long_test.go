@@ -150,7 +150,7 @@ func TestBB4FourThousandAppendsWithLostAnswersAreFourThousandItems(t *testing.T)
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { c.Close() })
+			t.Cleanup(func() { _ = c.Close() })
 			wg.Go(func() {
 				for n := range 500 {
 					seen, err := c.Board("default").UseTool(ctx, "bb_append",

@@ -126,10 +126,10 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 	}
 	unsent := list.order[min(sent, len(list.order)):]
 	found := map[string]bool{}
-	belowLevelOfField := board.GetRoom() == nil || board.Room.BudgetBytes == nil
+	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
 	for _, i := range unsent {
 		key := list.keys.Key(i)
-		if belowLevelOfField && (len(list.after(i)) > 0 || list.assigned[i]) {
+		if belowLevel3 && (len(list.after(i)) > 0 || list.assigned[i]) {
 			return refuseItem(i, boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes, or post the item without them",
 				"%s has an assignee or after entries, which need feature level 3", key)
 		}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -125,11 +126,29 @@ func firstKeys(keys []string) []string {
 	return slices.Sorted(slices.Values(keys[:min(len(keys), maxSelectedKeys)]))
 }
 
+// checkLaterKeys finds a key that is malformed or outside the token's scope, which would end a list halfway.
+// Each dry run begins at its last key, so the board checks all keys and looks at only one item.
+func (b *Board) checkLaterKeys(ctx context.Context, keys []string, command func(*boardpb.Selection) *boardpb.Command) error {
+	for part := range slices.Chunk(keys, maxSelectedKeys) {
+		_, err := b.Do(WithIdempotencyKey(ctx, ""), command(&boardpb.Selection{Keys: firstKeys(part), From: slices.Max(part), DryRun: true}))
+		// Other refusals depend on the board's state, and must not keep a repeat from getting its first answer.
+		if errors.Is(err, ErrBadKey) || errors.Is(err, ErrForbidden) || errors.Is(err, ErrUnavailable) {
+			return err
+		}
+	}
+	return nil
+}
+
 // steer sends the steps of one operation. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	ctx = partway.Track(ctx)
-	from, upToRev := "", items.UpToRev
-	for rest := withoutRepeats(items.Keys); ; {
+	from, upToRev, rest := "", items.UpToRev, withoutRepeats(items.Keys)
+	if len(rest) > maxSelectedKeys && !items.DryRun {
+		if err := b.checkLaterKeys(ctx, rest[maxSelectedKeys:], command); err != nil {
+			return total, err
+		}
+	}
+	for {
 		part := firstKeys(rest)
 		step := &boardpb.Selection{Pattern: items.Pattern, Keys: part, Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun}
 		if len(rest) > len(part) && !items.DryRun {

@@ -162,6 +162,16 @@ func TestSteeringThatIsRefusedChangesNothing(t *testing.T) {
 				t.Errorf("%+v: %v", items, err)
 			}
 		}
+		var keys []string
+		for _, item := range items {
+			keys = append(keys, item.Key)
+		}
+		for _, bad := range []string{"jobs/ first", "jobs/z last"} {
+			_, err := b.Cancel(ctx, client.Selection{Keys: append(keys, bad)}, client.CancelOptions{})
+			if !errors.Is(err, client.ErrBadKey) || !strings.Contains(err.Error(), bad) {
+				t.Errorf("%q in the second part of a list: %v", bad, err)
+			}
+		}
 		if counts := b.counts(); int(counts.Ready) != len(items) {
 			t.Errorf("%v", counts)
 		}

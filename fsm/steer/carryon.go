@@ -32,7 +32,7 @@ func selectionOf(c *boardpb.Command) *boardpb.Selection {
 // commandID is the same for all steps of a command.
 func commandID(x *state.Txn) string {
 	c := proto.CloneOf(&boardpb.Command{Op: x.Command().Op})
-	selectionOf(c).From, selectionOf(c).UpToRev = "", 0
+	selectionOf(c).From, selectionOf(c).UpToRev, selectionOf(c).NextKey = "", 0, ""
 	hash := x.HashOf(c)
 	return board.Caller(x) + "!" + hex.EncodeToString(hash[:])
 }
