@@ -337,3 +337,22 @@ func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
 		r.wantSameAfterRestart()
 	}
 }
+
+func TestLinkingPrerequisitesTakesOnlyTheRoomOfTheLists(t *testing.T) {
+	t.Parallel()
+	needs := repeatNumbered(`needs: "claims/gsm8k/test/%d" `, 1000)
+	edit := `edit_items {items {pattern: "claims/report-*"} needs {` + strings.ReplaceAll(needs, "needs:", "keys:") + `}}`
+	post := `enqueue {items {key: "claims/a" value: "1" ` + needs + `} items {key: "claims/b" value: "1"}}`
+	for _, level := range []uint32{state.Level3, state.Level4} {
+		for _, command := range []string{edit, post} {
+			r := budgetRigAt(t, level, 4<<20)
+			r.mustPost(1000, 8)
+			r.must(`enqueue {items {key: "claims/report-1" value: "1"} items {key: "claims/report-2" value: "1"}}`)
+			if level == state.Level3 {
+				r.wantOverBudget(r.try("%s", command))
+			} else if r.must("%s", command); r.board().RoomUses()[1].Bytes < 80_000 { // the lesser of the two namespaces
+				t.Errorf("the uses of room lack the needs: %+v", r.board().RoomUses()[1])
+			}
+		}
+	}
+}

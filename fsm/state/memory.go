@@ -163,7 +163,7 @@ func (s *State) atBudget() bool { return s.AtLevel(Level3) && s.memory > BudgetO
 // them for a new item, which is the dearest record.
 func (x *Txn) MemoryWith(need uint64) uint64 {
 	n := x.s.memory + itemMemory + allocated(x.head.liveBytes+need) - allocated(x.b.head.liveBytes)
-	return n + uint64(keyMemory*len(entryTable.staged(x).list)+(itemMemory-keyMemory)*len(leaseTable.staged(x).list))
+	return n + uint64(keyMemory*len(entryTable.staged(x).list)+(itemMemory-keyMemory)*(len(leaseTable.staged(x).list)-x.relinked))
 }
 
 // FitsBudget tells whether the memory budget has room for need more live bytes. Nothing is given up to make

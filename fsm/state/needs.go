@@ -86,6 +86,9 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 			unmet++
 		}
 		x.s.budget.Spend(budget.Change)
+		if x.AtLevel(Level4) && leaseTable.staged(x).lookup(key) == nil {
+			x.relinked++
+		}
 		next := CloneLease(need)
 		next.Dependents += uint32(n)
 		x.PutLease(next)

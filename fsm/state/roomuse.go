@@ -40,9 +40,12 @@ func (b *Board) RoomUses() []*RoomUse {
 		if space != nil {
 			namespace, mode = space.Pattern.String(), space.Mode
 		}
+		lists := listBytes(b.Lease(key)) // an item's needs and after count with its oldest version
 		for _, version := range k.versions {
 			if version.readEntry(&e); !e.Deleted {
-				ofKey[count(e.Author, namespace, EntryBytes(&e))] += EntryBytes(&e)
+				bytes := EntryBytes(&e) + lists
+				ofKey[count(e.Author, namespace, bytes)] += bytes
+				lists = 0
 			}
 		}
 		for use, bytes := range ofKey {

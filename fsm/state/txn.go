@@ -34,6 +34,7 @@ type Txn struct {
 	groups   []*afterGroup // the same for entries of after
 	groupsOf *board        // which has those
 	newLinks newLinks
+	relinked int  // leases that are staged only for their count of dependents
 	steering bool // see Steer
 	settling bool // it advances follow-ups
 
@@ -136,7 +137,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 // Discard forgets everything staged. The Txn may go on.
 func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
-	x.changed = 0
+	x.changed, x.relinked = 0, 0
 	x.discardRules()
 	x.discardGroups()
 	x.newLinks.reset()
