@@ -61,6 +61,19 @@ export function steeringTests() {
     await see(page, "out of scope");
   });
 
+  test("an edit of a done item leaves its result with the old input, and the form shows the new one", async (t) => {
+    const board = await newBoard("edit-done");
+    await board.post(["fruit"], { value: "apple" });
+    await board.finish("fruit", "scout", "complete", { result: "APPLE" });
+    const page = await open(t, "edit-done/items?status=done");
+    await fill(page, "Edit claims/fruit", { value: "banana" });
+    await confirm(page, "The result of 1 done item stays.");
+    await go(page, "edit-done/items");
+    await see(page, /apple/);
+    await fill(page, "Edit claims/fruit");
+    assert.equal(await page.inputValue("[name=value]"), "banana");
+  });
+
   test("a list is edited and cancelled, and the outcome counts what was left alone", async (t) => {
     const board = await newBoard("lists");
     await board.post(numbered("theirs", 3), { for: "erin" });
