@@ -50,6 +50,8 @@ var rules = []rule{
 	{after: "conflict", when: field("posted"), step: "choose_key", http: "choose another key, or look at the item: {get $key}",
 		tool: "New work needs a new key. To see this one, call {bb_read}"},
 	{after: "conflict", when: field("hook"), step: "retry"},
+	{after: "conflict", when: field("expect"), step: "look"},
+	{after: "conflict", when: field("If-Match"), step: "look"},
 	{after: "conflict", when: field("token"), step: "look",
 		say: "{transcript-delta} shows what is new to you since"},
 	{after: "conflict", when: func(r refusal) bool { return inTxn(r) || ofFile(r) }, step: "merge"},

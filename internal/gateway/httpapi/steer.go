@@ -154,6 +154,8 @@ func (in steeredItems) sameEachTime() bool { return !in.searches() && in.Generat
 func (in steeredItems) selection() (client.Selection, error) {
 	items := client.Selection{Pattern: cmp.Or(in.Key, in.Pattern), Keys: in.Keys, DryRun: in.DryRun}
 	switch {
+	case in.Keys != nil && len(in.Keys) == 0 && items.Pattern == "":
+		return items, badRequest("key", "name at least one key", "the list of keys is empty")
 	case min(len(in.Key), 1)+min(len(in.Keys), 1)+min(len(in.Pattern), 1) != 1:
 		return items, badRequest("key", `send {"key":…}, {"keys":[…]} or {"pattern":…}`, "the body must have exactly one of key, keys and pattern")
 	case strings.Contains(in.Key, "*"):
@@ -218,7 +220,7 @@ func (in steeredItems) verified(ctx context.Context, q *request, body any, items
 	case err != nil:
 		return items, false, err
 	case !passed:
-		mismatch = cmp.Or(mismatch, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT,
+		mismatch = cmp.Or(mismatch, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: "expect",
 			Message: "the items were not as expected at the first try, so nothing was changed", Hint: "send it again with a new Idempotency-Key"})
 		mismatch.Replayed = mark.GetReplayed()
 		return items, false, refuse(mismatch)

@@ -139,7 +139,8 @@ func TestAFilterSteersOnlyWhatItFinds(t *testing.T) {
 		c.park("c", "bad input")
 		const filter = `{"pattern":"claims/*","status":"parked","text":"memory"`
 		c.call(200, "POST /items/retry", filter+`,"dry_run":true}`, "Idempotency-Key: k").want(`{"changed":2,"dry_run":true}`)
-		c.call(409, "POST /items/retry", filter+`,"expect":3}`).want(`{"field":"expect","got":2}`)
+		c.call(409, "POST /items/retry", filter+`,"expect":3}`).want(`{"field":"expect","got":2,"next_step":"look"}`)
+		c.call(400, "POST /items/cancel", `{"keys":[]}`).want(`{"hint":"name at least one key"}`)
 		c.call(200, "POST /items/retry", filter+`,"expect":2}`, "Idempotency-Key: k").want(`{"changed":2}`)
 		c.park("a", "out of memory")
 		c.call(200, "POST /items/retry", filter+`,"expect":2}`, "Idempotency-Key: k").want(`{"changed":0,"replayed":true}`)

@@ -73,7 +73,8 @@ func unmatchedPatterns(l *boardpb.Lease) (unmatched []string) {
 func (a *app) noteCancelled(ctx context.Context, b *client.Board, pattern string) {
 	queue, _, _ := b.Queue(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
 	if n := queue.GetCounts().GetCancelled(); n > 0 {
-		a.console.Suggest("note: {word $pattern} has $count, which a post does not bring back; this does: {retry-cancelled $pattern}",
+		a.console.Suggest("note: {word $pattern} has $count, which a post does not bring back; "+
+			"this brings back all, even those of other lists: {retry-cancelled $pattern}",
 			pattern, cli.CountOf(n, "cancelled item"))
 	}
 }
