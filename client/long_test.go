@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +21,14 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// soakSize is a tenth under the race detector, which needs each path once and is very slow with thousands of goroutines.
+func soakSize(n int) int {
+	if build, ok := debug.ReadBuildInfo(); ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return n / 10
+	}
+	return n
+}
+
 // T-75: a thousand loops hold five leases each while the leader changes.
 func TestT75ThousandsOfLeasesLiveThroughALeaderChangeAndRenewalsCostFewEntries(t *testing.T) {
 	t.Parallel()
@@ -26,7 +36,7 @@ func TestT75ThousandsOfLeasesLiveThroughALeaderChangeAndRenewalsCostFewEntries(t
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		ctx := background(t)
 		c := dial(t, cluster, "w1", cluster.Addrs()...)
-		const loops, each = 1000, 5
+		loops, each := soakSize(1000), 5
 		var leases []*client.Lease
 		for i := range loops {
 			l := openLoop(t, c, client.LoopOptions{TTL: 20 * time.Second, Nonce: fmt.Sprint(i)})
@@ -54,7 +64,7 @@ func TestT75ThousandsOfLeasesLiveThroughALeaderChangeAndRenewalsCostFewEntries(t
 		time.Sleep(time.Minute)
 		// Nine rounds, of four commands each; a tick a second; and the deadlines of the leases, which are
 		// corrected 256 an entry and once in two or three rounds.
-		if entries := applied() - before; entries > 60+9*4*2+5*loops*each/state.ExpiriesPerEntry {
+		if entries := int(applied() - before); entries > 60+9*4*2+5*loops*each/state.ExpiriesPerEntry {
 			t.Errorf("%d log entries within a minute, for %d loops with %d leases", entries, loops, loops*each)
 		}
 		old := cluster.Leader()
@@ -79,17 +89,17 @@ func TestT75ThousandsOfLeasesLiveThroughALeaderChangeAndRenewalsCostFewEntries(t
 func TestThirtyThousandWritesWithoutALoopEachHappenOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const writes = 30_000
+		writes := soakSize(30_000)
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		b := dial(t, cluster, "w1", cluster.Addrs()...).Board("default")
 		concurrently(t, 1500, writes, func(i int) error {
-			if i%7000 == 6999 {
+			if (i+1)%soakSize(7000) == 0 {
 				cluster.Net.Reset("w1") // loses the answers that are on their way
 			}
 			_, err := b.Do(t.Context(), anAppend())
 			return err
 		})
-		if res, err := b.Do(t.Context(), anAppend()); res.GetVersion() != writes+1 {
+		if res, err := b.Do(t.Context(), anAppend()); int(res.GetVersion()) != writes+1 {
 			t.Errorf("after %d appends: %v, %v", writes, res, err)
 		}
 	})
@@ -106,7 +116,7 @@ func TestBB3OfEightWritersOfOneVersionOneWrites(t *testing.T) {
 		for w := range 8 {
 			agents = append(agents, dial(t, cluster, fmt.Sprintf("w%d", w), cluster.Addrs()...).Board("default"))
 		}
-		for version := range uint64(1000) {
+		for version := range uint64(soakSize(1000)) {
 			seen := make([]*client.Observation, len(agents))
 			var wg sync.WaitGroup
 			for w, b := range agents {
@@ -197,7 +207,7 @@ func TestBB4FourThousandAppendsWithLostAnswersAreFourThousandItems(t *testing.T)
 
 func TestIdleWorkersBlockNeitherWritesNorRenewals(t *testing.T) {
 	t.Parallel()
-	for _, size := range []struct{ workers, patterns int }{{1100, 1100}, {3000, 1}} {
+	for _, size := range []struct{ workers, patterns int }{{1100, 1100}, {soakSize(3000), 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 			c := dial(t, cluster, "w1", cluster.Addrs()...)
