@@ -193,7 +193,7 @@ func BenchmarkReading(b *testing.B) {
 	b.Run("view", func(b *testing.B) {
 		b.ReportAllocs()
 		for range b.N {
-			x := r.fsm.machine.state.BeginTxn("default", nil)
+			x := machineOf(r.fsm).state.BeginTxn("default", nil)
 			x.Counters().Sets++
 			x.Commit()
 			r.fsm.publish(r.fsm.View())

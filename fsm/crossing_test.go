@@ -121,7 +121,7 @@ func TestAFullTableRefusesWithAdviceThatWorks(t *testing.T) {
 func TestEndedCredentialsGiveWay(t *testing.T) {
 	r := newTextRig(t, 2)
 	// Each put copies the whole table, so it is filled directly.
-	r.fsm.machine.state.SetCluster(func(rec *boardpb.ClusterRecord) {
+	machineOf(r.fsm).state.SetCluster(func(rec *boardpb.ClusterRecord) {
 		for i := range state.MaxCredentials {
 			rec.Credentials = append(rec.Credentials, &boardpb.Credential{Id: fmt.Sprintf("%08d", i), Principal: "p"})
 		}
@@ -293,7 +293,7 @@ func TestARestoreAcrossItsLimits(t *testing.T) {
 		t.Errorf("a part after a stall: %v", got)
 	}
 	// Only the running total is compared with the limit, so the 2 GiB need not be sent.
-	x := r.fsm.machine.state.BeginTxn(state.ClusterBoard, nil)
+	x := machineOf(r.fsm).state.BeginTxn(state.ClusterBoard, nil)
 	x.PutPart(&boardpb.RestorePart{Restore: "r", Part: 1, Total: state.MaxRestoreBytes - 1, TMs: r.now})
 	x.Commit()
 	r.must(part, 2, "x")

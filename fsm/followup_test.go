@@ -59,7 +59,7 @@ func TestAPrerequisiteMayChangeBackHalfwayThroughItsDependents(t *testing.T) {
 		r.apply(tickCommand())
 	}
 	c := r.command("reopen claims/setup")
-	x := r.fsm.machine.state.BeginTxn("default", c)
+	x := machineOf(r.fsm).state.BeginTxn("default", c)
 	board.Run(x, c)
 	x.Commit()
 	for r.fsm.View().Overdue() {

@@ -69,7 +69,7 @@ type Applied struct {
 // FSM is raft's state machine: it decodes entries, steps the state and publishes Views.
 type FSM struct {
 	opts    Options
-	machine *machine
+	machine any // see machineOf
 	decoder decoder
 	ahead   lookahead
 	view    atomic.Pointer[state.View]
@@ -82,6 +82,10 @@ var (
 	_ raft.BatchingFSM        = (*FSM)(nil)
 	_ raft.ConfigurationStore = (*FSM)(nil)
 )
+
+// machineOf keeps the state out of the type FSM. Otherwise the compiler would compile the state's generic
+// containers again in every package that uses a node.
+func machineOf(f *FSM) *machine { return f.machine.(*machine) }
 
 // New returns an FSM before its first entry.
 func New(opts Options) *FSM {
@@ -109,9 +113,10 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // ApplyBatch applies entries in order and publishes one View for all of them. It gets
 // configuration entries too, which only move the index (RAFT P6).
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
+	m := machineOf(f)
 	answers := make([]any, len(logs))
 	last := f.view.Load()
-	f.machine.alone, f.machine.traced = f.opts.Unheard != nil && f.opts.Unheard(), f.opts.Trace != nil
+	m.alone, m.traced = f.opts.Unheard != nil && f.opts.Unheard(), f.opts.Trace != nil
 	ahead := f.prepareAhead(logs)
 	for i, l := range logs {
 		planted.Point("apply-before")
@@ -126,7 +131,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	if !f.broken.Load() {
 		f.publish(last)
-		if served := f.machine.state.TakeServed(); f.opts.Served != nil && len(served) > 0 {
+		if served := m.state.TakeServed(); f.opts.Served != nil && len(served) > 0 {
 			f.opts.Served(served)
 		}
 	}
@@ -135,7 +140,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 
 // prepareAhead starts to prepare all entries but the first, or returns nil where that gains nothing.
 func (f *FSM) prepareAhead(logs []*raft.Log) <-chan *preparedEntry {
-	if len(logs) < aheadEntries || !f.machine.alone || f.machine.traced { // a leader has no idle core, and a trace keeps the commands
+	if len(logs) < aheadEntries || !machineOf(f).alone || machineOf(f).traced { // a leader has no idle core, and a trace keeps the commands
 		return nil
 	}
 	data, bytes := make([][]byte, len(logs)), 0
@@ -155,7 +160,7 @@ func (f *FSM) apply(l *raft.Log, ahead *preparedEntry) *Applied {
 	if f.broken.Load() {
 		return &Applied{Voided: true}
 	}
-	s := f.machine.state
+	s := machineOf(f).state
 	s.Begin(l.Index, l.Term, f.pins.lowest())
 	defer func() {
 		if !f.broken.Load() {
@@ -200,28 +205,29 @@ func (f *FSM) forget() {
 }
 
 func (f *FSM) run(l *raft.Log, batch *boardpb.Batch, ahead *preparedEntry) *Applied {
+	m := machineOf(f)
 	applied := &Applied{Results: make([]*boardpb.Result, len(batch.Commands))}
 	if planted.Error("state-alter") != nil { // as a broken memory would, for D1
-		x := f.machine.state.BeginTxn(state.ClusterBoard, nil)
+		x := m.state.BeginTxn(state.ClusterBoard, nil)
 		x.Counters().Refusals++
 		x.Commit()
 	}
-	f.machine.begin()
+	m.begin()
 	for i, c := range batch.Commands {
 		if tick := c.GetTick(); tick != nil {
 			f.compare(tick)
 		}
-		f.machine.ahead = ahead.command(i)
-		r, err := f.machine.step(batch.Stamp, c)
-		f.machine.ahead = prepared{}
+		m.ahead = ahead.command(i)
+		r, err := m.step(batch.Stamp, c)
+		m.ahead = prepared{}
 		if err != nil {
 			return f.fatal(fmt.Errorf("entry %d, command %d: %w", l.Index, i, err))
 		}
 		applied.Results[i] = r
 		if f.opts.Trace != nil {
-			rec := TraceRecord{Index: l.Index, Term: l.Term, Position: i, Command: c, Result: r, T: f.machine.state.T()}
+			rec := TraceRecord{Index: l.Index, Term: l.Term, Position: i, Command: c, Result: r, T: m.state.T()}
 			if i == len(batch.Commands)-1 {
-				rec.Digest = f.machine.state.Digest().Bytes()
+				rec.Digest = m.state.Digest().Bytes()
 			}
 			f.opts.Trace(rec)
 		}
@@ -254,7 +260,7 @@ func (f *FSM) fatal(err error) *Applied {
 // StoreConfiguration moves the index for a configuration entry, should batching ever be
 // switched off.
 func (f *FSM) StoreConfiguration(index uint64, _ raft.Configuration) {
-	s := f.machine.state
+	s := machineOf(f).state
 	if f.broken.Load() || index <= s.Applied() {
 		return
 	}
@@ -283,7 +289,7 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 		return err
 	}
 	if planted.Bug("M23") && f.Applied() > 0 { // the bug: what is there stays
-		s = f.machine.state
+		s = machineOf(f).state
 	}
 	f.Close()
 	f.machine = newMachine(s)
@@ -298,7 +304,7 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 }
 
 func (f *FSM) publish(last *state.View) {
-	v := f.machine.state.Publish(last)
+	v := machineOf(f).state.Publish(last)
 	at := v.OldestIndex()
 	f.pins.add(at)
 	runtime.AddCleanup(v, f.pins.drop, at)

@@ -26,4 +26,4 @@ func (m *machine) advanceJob(tick *boardpb.Tick) {
 }
 
 // Close frees what a running job holds on this node. Nothing may be applied meanwhile.
-func (f *FSM) Close() { f.machine.state.AbandonPreparation() }
+func (f *FSM) Close() { machineOf(f).state.AbandonPreparation() }

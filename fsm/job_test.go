@@ -28,7 +28,7 @@ func (r *jobRig) send(cs ...*boardpb.Command) *boardpb.Result {
 	entry := r.entry(cs...)
 	var results []*boardpb.Result
 	for _, f := range []*FSM{r.follower, r.fsm} {
-		s := f.machine.state
+		s := machineOf(f).state
 		before := s.Work()
 		results = f.Apply(entry).(*Applied).Results
 		if work := s.Work() - before; work > state.WorkPerStep*5/4 {
@@ -53,7 +53,7 @@ func (r *jobRig) want(code boardpb.Code, c *boardpb.Command) *boardpb.Result {
 // finish ticks as a leader does until the job is over. It calls between before each tick.
 func (r *jobRig) finish(between func(step int)) {
 	r.t.Helper()
-	for step := 0; r.fsm.machine.state.Job() != nil; step++ {
+	for step := 0; machineOf(r.fsm).state.Job() != nil; step++ {
 		if between(step); step > 1000 || !r.fsm.View().Overdue() {
 			r.t.Fatalf("the job is stuck at step %d", step)
 		}
@@ -190,7 +190,7 @@ func TestCommandsThatWouldDisturbAJobWaitForIt(t *testing.T) {
 		t.Errorf("the snapshot for level 1 holds the job, or is damaged: %v", err)
 	}
 	r.fsm.Recover(Recovery{Index: r.index + 1, Term: 2, Self: &boardpb.Node{Id: "n"}})
-	if r.restored().machine.state.Job() != nil {
+	if machineOf(r.restored()).state.Job() != nil {
 		t.Error("the job survived a recovery")
 	}
 }

@@ -16,7 +16,7 @@ type laneRig struct {
 }
 
 func newLaneRig(t *testing.T) *laneRig {
-	r := &laneRig{t: t, m: New(Options{}).machine}
+	r := &laneRig{t: t, m: machineOf(New(Options{}))}
 	r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: state.Level2}}}, 0)
 	return r
 }

@@ -52,7 +52,7 @@ func TestANewOperationNeedsAFeatureLevel(t *testing.T) {
 
 func TestEveryOperationHasACaseInStep(t *testing.T) {
 	for _, arm := range arms() {
-		m := New(Options{}).machine
+		m := machineOf(New(Options{}))
 		c := withArm(arm, everyRole())
 		if c.Board != "" {
 			board.FirstUse(m.state, c)

@@ -214,9 +214,9 @@ func TestSteeringALongChainCostsLittleMoreForEachItem(t *testing.T) {
 		chain := r.postChain(n)
 		for _, op := range []string{fmt.Sprintf(`cancel_items {items {pattern: "%s"} dependents: true}`, chain[0]),
 			`retry_items {items {pattern: "claims/*" statuses: ITEM_STATUS_CANCELLED}}`} {
-			before := r.fsm.machine.state.Work()
+			before := machineOf(r.fsm).state.Work()
 			r.inSteps(op, func() {})
-			all = append(all, int(r.fsm.machine.state.Work()-before)/n)
+			all = append(all, int(machineOf(r.fsm).state.Work()-before)/n)
 		}
 		return all
 	}

@@ -254,10 +254,10 @@ func TestMakingRoomCostsTheSameHoweverManyInputsAreKept(t *testing.T) {
 		r.must("set results/w1/a %s", jsonOf("", 3000))
 		r.must("set results/w1/a 1 if=*")
 		r.must("board.set default claims/* leased lease_states=1 max_board=%d ; results/*/** owned ; facts/* append", r.board().Head().LiveBytes)
-		before := r.fsm.machine.state.Work()
+		before := machineOf(r.fsm).state.Work()
 		r.refuses(boardpb.Code_CODE_LIMIT_BOARD_BYTES, "append facts/a %s", jsonOf("", 5000))
 		r.must("append facts/a %s", jsonOf("", 2000)) // the only room is behind all the inputs
-		return r.fsm.machine.state.Work() - before
+		return machineOf(r.fsm).state.Work() - before
 	}
 	if few, many := work(20), work(2*state.CompactPerWrite); many > few+few/10 {
 		t.Errorf("%d units of work behind few inputs, and %d behind many", few, many)

@@ -207,7 +207,7 @@ func TestKeepDoneLetsManyTimesTheCapPassThroughABoard(t *testing.T) {
 		r.finishNext("claims/*")
 	}
 	r.run("board.set default max_board=32768 claims/* leased keep:10 ; results/*/** owned")
-	for r.fsm.machine.state.Job() != nil {
+	for machineOf(r.fsm).state.Job() != nil {
 		r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{FinishJob: r.fsm.View().PreparedJob()}}})
 	}
 	if !r.fsm.View().Board("default").Schema().Retains() {

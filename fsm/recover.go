@@ -15,7 +15,7 @@ type Recovery struct {
 
 // Recover changes the state outside the log, so Raft must not be running. Other nodes get the result as a snapshot.
 func (f *FSM) Recover(r Recovery) {
-	s, last := f.machine.state, f.View()
+	s, last := machineOf(f).state, f.View()
 	s.Begin(r.Index, r.Term, f.pins.lowest())
 	s.SetTime(s.T(), r.WallMs)
 	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Nodes, c.LeaderId = []*boardpb.Node{r.Self}, "" })

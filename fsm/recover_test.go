@@ -107,7 +107,7 @@ func TestARecoveryCancelsTheRunningJob(t *testing.T) {
 		r := newJobRig(t, large)
 		r.want(boardpb.Code_CODE_UNAVAILABLE, job)
 		r.fsm.Recover(Recovery{Index: r.fsm.Applied() + 1, Term: r.fsm.View().Term(), Self: &boardpb.Node{Id: "new"}})
-		if s := r.restored().machine.state; s.Job() != nil || s.Paused("default") || s.BoardExists("copy") {
+		if s := machineOf(r.restored()).state; s.Job() != nil || s.Paused("default") || s.BoardExists("copy") {
 			t.Errorf("%T has outlived the recovery", job.Op)
 		}
 	}

@@ -327,7 +327,7 @@ func TestARestoreKeepsWhatIsLeftOfEveryDelayAndWindow(t *testing.T) {
 		if left := r.fsm.View().RateDeadline() - r.now; left != 18*hour {
 			t.Errorf("the rate allows the next grant in %d ms, want 18 hours", left)
 		}
-		if left := r.fsm.machine.state.BeginTxn("default", nil).Backlogs()[0].UntilTMs - r.now; left != 22*hour {
+		if left := machineOf(r.fsm).state.BeginTxn("default", nil).Backlogs()[0].UntilTMs - r.now; left != 22*hour {
 			t.Errorf("the unfinished list counts as abandoned in %d ms, want 22 hours", left)
 		}
 	}

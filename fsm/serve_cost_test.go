@@ -148,7 +148,7 @@ func TestNoEntryOutgrowsItsBudgetHoweverManyItemsItAffects(t *testing.T) {
 	for shape, ready := range map[queueShape]uint64{fanOut{items: 12_000}: 12_000, lastSteps{6000, "claims/fetch-*"}: 1, ownPatterns{5000}: 5000,
 		sharedNeeds{items: 64}: 64, cancelAll{5000}: 0} {
 		r := newRoomyQueue(t)
-		worst, _ := r.applyEach(shape.entries(r), func() int64 { return int64(r.fsm.machine.state.Work()) })
+		worst, _ := r.applyEach(shape.entries(r), func() int64 { return int64(machineOf(r.fsm).state.Work()) })
 		if c := r.board().Counts()[0]; worst > 300_000 || c.Ready != ready {
 			t.Errorf("%#v took %d units of work in one entry and left %v, want %d ready", shape, worst, c, ready)
 		}
@@ -162,10 +162,10 @@ func workOf(t *testing.T, shape queueShape, held, ready int) uint64 {
 	t.Helper()
 	r := newRoomyQueue(t)
 	logs := shape.entries(r)
-	before := r.fsm.machine.state.Work()
+	before := machineOf(r.fsm).state.Work()
 	r.fsm.ApplyBatch(logs)
 	r.settle()
-	work := r.fsm.machine.state.Work() - before
+	work := machineOf(r.fsm).state.Work() - before
 	if c := r.board().Counts()[0]; c.Held != uint64(held) || c.Ready != uint64(ready) {
 		t.Fatalf("%+v left %v, want %d held and %d ready", shape, c, held, ready)
 	}

@@ -181,7 +181,7 @@ func (r *rig) finishJob(c *boardpb.Command) *boardpb.Result {
 	if got := r.do(c); !got.RunsAsJob() {
 		return got
 	}
-	for r.fsm.machine.state.Job() != nil {
+	for machineOf(r.fsm).state.Job() != nil {
 		r.do(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{FinishJob: r.fsm.View().PreparedJob()}}})
 	}
 	return r.do(c)

@@ -115,9 +115,9 @@ func TestAClaimDoesNotLookAtTheItemsThatItCannotHave(t *testing.T) {
 	var alone uint64
 	for _, how := range keptBack {
 		r := backlogKeptBack(t, how, 5000, 1)
-		before := r.fsm.machine.state.Work()
+		before := machineOf(r.fsm).state.Work()
 		got := r.must("claim_next claims/*")
-		work := r.fsm.machine.state.Work() - before
+		work := machineOf(r.fsm).state.Work() - before
 		if how == "none" {
 			alone = work
 		}
@@ -263,9 +263,9 @@ func TestPostingALastStepDoesNotTouchTheOthers(t *testing.T) {
 		for i := range others {
 			r.postItems([]*boardpb.Item{{Key: fmt.Sprint("claims/report-", i), Value: []byte("1"), After: []string{"claims/*"}}})
 		}
-		before := r.fsm.machine.state.Work()
+		before := machineOf(r.fsm).state.Work()
 		r.postItems([]*boardpb.Item{{Key: "claims/report", Value: []byte("1"), After: []string{"claims/*"}}})
-		return r.fsm.machine.state.Work() - before
+		return machineOf(r.fsm).state.Work() - before
 	}
 	if few, many := work(10), work(200); many > 2*few {
 		t.Errorf("the post took %d units of work beside 10 other last steps, and %d beside 200", few, many)

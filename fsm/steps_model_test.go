@@ -37,7 +37,7 @@ func (r *queueRig) settle() (ticks int) {
 
 // inSmallSteps makes a machine take 2 items a step, and about as many an entry.
 func inSmallSteps(f *FSM) *FSM {
-	work := f.machine.state.Budget()
+	work := machineOf(f).state.Budget()
 	work.Limit, work.StepItems = 2*budget.Change-1, 2
 	return f
 }

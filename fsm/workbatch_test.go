@@ -352,7 +352,7 @@ func TestARetryRunsNothingIfItsAnswersAreMissingOrBroken(t *testing.T) {
 		r.must(`enqueue {items {key: "claims/a" value: "1"} items {key: "claims/b" value: "2"}}`)
 		c := on("w1", r.open("w1", "n"), 1, claimsOf(1, "claims/*"))
 		r.do(c)
-		x := r.fsm.machine.state.BeginTxn("default", nil)
+		x := machineOf(r.fsm).state.BeginTxn("default", nil)
 		k := x.Answer(c.Loop, 1)
 		k.Steps = []byte(steps)
 		x.PutAnswer(c.Loop, 1, k)

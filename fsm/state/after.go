@@ -336,7 +336,7 @@ func (b *board) followAfter(key string, was, is []string) {
 }
 
 // HasFollowers tells whether any pending item comes after others.
-func (b *Board) HasFollowers() bool { return b.followers != nil }
+func (b *Board) HasFollowers() bool { return treesOf(b).followers != nil }
 
 // Followers calls each for the pending items whose after covers l, once for each entry that does.
 func (b *Board) Followers(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
@@ -348,9 +348,9 @@ func (b *Board) Followers(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 		}
 		return more
 	}
-	eachPair(b.followers, l.Key+"\x00", visit)
+	eachPair(treesOf(b).followers, l.Key+"\x00", visit)
 	for n := 0; n <= len(l.Key) && more; n++ {
-		eachPair(b.followers, l.Key[:n]+"*", visit)
+		eachPair(treesOf(b).followers, l.Key[:n]+"*", visit)
 	}
 }
 

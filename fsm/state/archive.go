@@ -172,7 +172,7 @@ func (x *Txn) RemovalOf(sequence uint64) *boardpb.Posted {
 
 // RemovalOf is the record of the step that removed a message, or nil. It names the desk and the digest.
 func (b *Board) RemovalOf(sequence uint64) *boardpb.Posted {
-	p := removalOf(b.said, sequence, b.Today().Message)
+	p := removalOf(treesOf(b).said, sequence, b.Today().Message)
 	b.NeedText(p)
 	return p
 }
@@ -195,7 +195,7 @@ func (b *Board) NeedMessages(desk string, from uint64) {
 // steps calls each for the records of the steps that removed messages of a desk from a number on.
 func (b *Board) steps(desk string, from uint64, each func(record *boardpb.Posted)) {
 	today := b.Today()
-	ascendNumbers(b.said, stepOrder(desk), from, func(n uint64) bool {
+	ascendNumbers(treesOf(b).said, stepOrder(desk), from, func(n uint64) bool {
 		if p := today.Message(n); slices.Max(p.Archived.Removed) >= from {
 			each(p)
 		}
@@ -232,7 +232,7 @@ func (x *Txn) InChannel(m *boardpb.Message) bool {
 
 // InChannel tells whether a message opens a thread or is the first reply to one that does.
 func (b *Board) InChannel(m *boardpb.Message) bool {
-	return b.said.Contains(placeIn(channelOrder(m.Desk), m.Sequence))
+	return treesOf(b).said.Contains(placeIn(channelOrder(m.Desk), m.Sequence))
 }
 
 // Forward calls each for the replies to a thread, or with thread 0 for all messages of a desk, starting
@@ -243,7 +243,7 @@ func (x *Txn) Forward(desk string, thread, from uint64, each func(p *boardpb.Pos
 
 // Forward is that of a Txn.
 func (b *Board) Forward(desk string, thread, from uint64, each func(p *boardpb.Posted) bool) {
-	forward(b.said, desk, thread, from, b.Message, each)
+	forward(treesOf(b).said, desk, thread, from, b.Message, each)
 }
 
 func forward(said *btree.Set[string], desk string, thread, from uint64, message func(uint64) *boardpb.Posted, each func(*boardpb.Posted) bool) {

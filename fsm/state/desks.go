@@ -4,10 +4,10 @@ import "strings"
 
 // Desks calls each for the desks that have messages, in the order of their names and behind after.
 func (b *Board) Desks(after string, each func(desk string) bool) {
-	for found := b.said != nil; found; {
+	for found := treesOf(b).said != nil; found; {
 		found = false
 		// The byte 1 skips all places in the deskOrder of the previous desk.
-		b.said.Ascend("d"+after+"\x01", func(place string) bool {
+		treesOf(b).said.Ascend("d"+after+"\x01", func(place string) bool {
 			if place, found = strings.CutPrefix(place, "d"); found {
 				after, _, _ = strings.Cut(place, "\x00")
 			}

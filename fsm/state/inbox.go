@@ -116,7 +116,7 @@ func (b *Board) RepliesAfter(to, after uint64, each func(*boardpb.Posted) bool) 
 }
 
 func (b *Board) forward(order string, after uint64, each func(*boardpb.Posted) bool) {
-	ascendNumbers(b.said, order, min(after, most)+1, func(n uint64) bool {
+	ascendNumbers(treesOf(b).said, order, min(after, most)+1, func(n uint64) bool {
 		p := b.Message(n)
 		return p == nil || each(p)
 	})
@@ -195,10 +195,10 @@ func (b *board) followSentBack(key string, old, l *boardpb.Retried) {
 
 // SentBack calls each for the items whose results were sent back to a worker after a rev, and are not done again.
 func (b *Board) SentBack(worker string, afterRev uint64, each func(key string) bool) {
-	if b.sentBack == nil {
+	if treesOf(b).sentBack == nil {
 		return
 	}
-	b.sentBack.Ascend(worker+"\x00"+revKey(min(afterRev, most)+1, ""), func(pair string) bool {
+	treesOf(b).sentBack.Ascend(worker+"\x00"+revKey(min(afterRev, most)+1, ""), func(pair string) bool {
 		place, mine := strings.CutPrefix(pair, worker+"\x00")
 		if !mine {
 			return false

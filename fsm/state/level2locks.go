@@ -17,7 +17,7 @@ func withoutPathLocks(b *Board, r *boardpb.SnapshotRecord) *boardpb.SnapshotReco
 	switch {
 	case isOfPathLock(r):
 		return nil
-	case b.locks == nil:
+	case treesOf(b).locks == nil:
 	case r.GetHead() != nil:
 		r = proto.CloneOf(r)
 		b.PathLocks("", func(l *boardpb.Lease) bool {

@@ -18,7 +18,7 @@ func (v *View) Export(each func(*boardpb.SnapshotRecord) error) error {
 // ExportPages is Export, but it gives the records that are stored as bytes to pages, which must not keep them.
 func (v *View) ExportPages(each func(*boardpb.SnapshotRecord) error, pages func([]byte) error) error {
 	var err error
-	v.boards.Scan(func(_ string, b *published) bool { // the cluster's first: its name is ""
+	boardsOf(v).Scan(func(_ string, b *published) bool { // the cluster's first: its name is ""
 		err = b.exportPages(each, pages)
 		return err == nil
 	})

@@ -42,13 +42,13 @@ func (b *board) followLoopName(old, l *boardpb.Loop) {
 // LatestLoops calls each for the loops that have not ended, and for the ended loop of each name that was seen last.
 // It looks at no others, of which single commands leave thousands.
 func (b *Board) LatestLoops(each func(*boardpb.Loop)) {
-	if b.loopsByName == nil {
+	if treesOf(b).loopsByName == nil {
 		return
 	}
 	idAt := len(revKey(0, ""))
 	for below, more := "\xff", true; more; {
 		more = false
-		b.loopsByName.Descend(below, func(pair string) bool {
+		treesOf(b).loopsByName.Descend(below, func(pair string) bool {
 			nameEnd := strings.IndexByte(pair, 0) + 1
 			l := b.Loop(pair[nameEnd+idAt:])
 			each(l)

@@ -150,7 +150,7 @@ func (b *Board) Invalidation(ref string) *boardpb.Invalidation {
 // CitedBy calls each for the records that cite one directly, in the order of their refs.
 func (b *Board) CitedBy(ref string, each func(citing string) bool) {
 	from := ref + "\x00"
-	b.citing.Ascend(from, func(at string) bool {
+	treesOf(b).citing.Ascend(from, func(at string) bool {
 		citing, is := strings.CutPrefix(at, from)
 		return is && each(citing)
 	})

@@ -315,8 +315,8 @@ func (b *Board) Replies(to, before uint64, each func(p *boardpb.Posted) bool) {
 // Since calls each for the messages of a conversation, a thread or with 0 the channel, that stand
 // behind one, the oldest first. A thread that the desk does not have has none.
 func (b *Board) Since(desk string, thread, after uint64, each func(p *boardpb.Posted) bool) {
-	if b.said != nil {
-		conversation(b.said, desk, thread, after, b.Message, each)
+	if treesOf(b).said != nil {
+		conversation(treesOf(b).said, desk, thread, after, b.Message, each)
 	}
 }
 
@@ -342,13 +342,13 @@ func conversation(said *btree.Set[string], desk string, thread, after uint64, me
 }
 
 func (b *Board) back(order string, before uint64, each func(p *boardpb.Posted) bool) {
-	if b.said == nil {
+	if treesOf(b).said == nil {
 		return
 	}
 	if b.past != nil {
 		before = min(cmp.Or(before, 1<<64-1), b.LastMessage()+1)
 	}
-	b.said.Descend(placeIn(order, before-1), func(at string) bool {
+	treesOf(b).said.Descend(placeIn(order, before-1), func(at string) bool {
 		number, is := strings.CutPrefix(at, order)
 		if !is {
 			return false
@@ -379,7 +379,7 @@ func (b *Board) SupersededBy(sequence uint64) (by uint64) {
 // Superseding calls each for the messages that took back what one said, all or a part of it, the
 // oldest first.
 func (b *Board) Superseding(sequence uint64, each func(p *boardpb.Posted) bool) {
-	ascendNumbers(b.said, supersedeOrder(sequence), 0, func(n uint64) bool {
+	ascendNumbers(treesOf(b).said, supersedeOrder(sequence), 0, func(n uint64) bool {
 		p := b.Message(n)
 		return p != nil && each(p)
 	})

@@ -160,7 +160,7 @@ func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
 
 // Dependents calls each for the items that need l and are neither done nor cancelled, in the order of their keys.
 func (b *Board) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
-	eachPair(b.neededBy, l.Key+"\x00", func(_, key string) bool {
+	eachPair(treesOf(b).neededBy, l.Key+"\x00", func(_, key string) bool {
 		dependent := b.Lease(key)
 		return dependent == nil || !IsPrerequisite(l, dependent) || each(dependent)
 	})

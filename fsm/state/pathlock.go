@@ -130,7 +130,7 @@ func (x *Txn) LocksOf(each func(*boardpb.Lease) bool, nameLoopItem ...string) {
 
 // LockKeysOf lists the keys of a loop's locks on paths.
 func (b *Board) LockKeysOf(loop *boardpb.Loop) (keys []string) {
-	eachPair(b.locks, loop.Principal+"\x00"+loop.Id+"\x00", func(_, rest string) bool {
+	eachPair(treesOf(b).locks, loop.Principal+"\x00"+loop.Id+"\x00", func(_, rest string) bool {
 		keys = append(keys, lockKeyIn(rest))
 		return true
 	})

@@ -213,12 +213,12 @@ func (b *board) forgetCurrent(at uint64, e *packed) {
 
 // Author is the number that this board's items of a principal carry, or 0 if it has none.
 func (b *Board) Author(name string) uint32 {
-	number, _ := b.authors.Get(name)
+	number, _ := treesOf(b).authors.Get(name)
 	return number
 }
 
 // Authors is how many principals wrote what the board holds now.
-func (b *Board) Authors() int { return b.authors.Len() }
+func (b *Board) Authors() int { return treesOf(b).authors.Len() }
 
 // NewestFirst calls each for every item the board's keys hold now, the newest first, until
 // it answers false. A board that shows the past has no such order.
@@ -245,7 +245,7 @@ func (b *Board) NewestFirstLazily(each func(Current) bool) {
 		return true
 	}
 	going := true
-	newest(b.current, b.at, b.head.rev, func(c Current) bool {
+	newest(treesOf(b).current, b.at, b.head.rev, func(c Current) bool {
 		if len(same) > 0 && same[0].stored.Rev != c.stored.Rev {
 			going = flush()
 		}

@@ -77,14 +77,14 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	peek := peeking(each, false)
 	if i, indexed := statusSlot(s); !indexed || b.past != nil || b.execution != "" {
 		b.packedLeases(from, func(key string, l *packed) bool { return l.status() != s || peek(key, l) })
-	} else if b.statuses[i] != nil {
-		b.statuses[i].Ascend(from, peek)
+	} else if treesOf(b).statuses[i] != nil {
+		treesOf(b).statuses[i].Ascend(from, peek)
 	}
 }
 
 // TriedItems is PeekLeases for the items that are parked or being retried, and looks at no others. It always shows the present.
 func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
-	if tried := b.statuses[triedSlot]; tried != nil {
+	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		tried.Ascend(from, peeking(each, false))
 	}
 }

@@ -21,7 +21,7 @@ func (b *Board) SummariesBefore(desk string, thread, before uint64, each func(p 
 		}
 		return true
 	}
-	if b.said != nil {
-		summaries(b.said, desk, thread, before, visit)
+	if treesOf(b).said != nil {
+		summaries(treesOf(b).said, desk, thread, before, visit)
 	}
 }

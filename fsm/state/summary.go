@@ -64,7 +64,7 @@ func (x *Txn) SummaryOf(desk string, thread, sequence uint64) (found *boardpb.Po
 // SummariesFrom calls each for the widest summaries of all conversations, by desk, thread and range. It
 // starts at a given summary or the one that replaced it, or with nil at the first.
 func (b *Board) SummariesFrom(start *boardpb.Posted, each func(p *boardpb.Posted) bool) {
-	if b.said == nil {
+	if treesOf(b).said == nil {
 		return
 	}
 	from := summaryPrefix
@@ -72,7 +72,7 @@ func (b *Board) SummariesFrom(start *boardpb.Posted, each func(p *boardpb.Posted
 		widest := b.SummaryOf(start.Message.Desk, d.Thread, d.From)
 		from = placeIn(summaryOrder(start.Message.Desk, d.Thread), widest.GetDigest().GetFrom())
 	}
-	b.said.Ascend(from, func(at string) bool {
+	treesOf(b).said.Ascend(from, func(at string) bool {
 		if !strings.HasPrefix(at, summaryPrefix) {
 			return false
 		}
@@ -85,10 +85,10 @@ func (b *Board) SummariesFrom(start *boardpb.Posted, each func(p *boardpb.Posted
 // SummaryOf is the widest summary that stands for a message of a conversation, or nil. The last one
 // of all stands for what is below the highest number.
 func (b *Board) SummaryOf(desk string, thread, sequence uint64) (found *boardpb.Posted) {
-	if b.said == nil {
+	if treesOf(b).said == nil {
 		return nil
 	}
-	summaries(b.said, desk, thread, sequence, func(n uint64) bool {
+	summaries(treesOf(b).said, desk, thread, sequence, func(n uint64) bool {
 		found = b.summaryFor(n, sequence)
 		return false
 	})
@@ -115,8 +115,8 @@ func (b *Board) summaryFor(n, sequence uint64) *boardpb.Posted {
 
 // LastSummary is the summary of the newest part of a conversation, or nil.
 func (b *Board) LastSummary(desk string, thread uint64) (last *boardpb.Posted) {
-	if b.said != nil {
-		summaries(b.said, desk, thread, 1<<64-1, func(n uint64) bool {
+	if treesOf(b).said != nil {
+		summaries(treesOf(b).said, desk, thread, 1<<64-1, func(n uint64) bool {
 			last = b.Message(n)
 			return false
 		})

@@ -16,7 +16,7 @@ type View struct {
 	applied, term uint64
 	memory        uint64
 	cluster       *boardpb.ClusterRecord
-	boards        *btree.Map[string, *published]
+	boards        any        // see boardsOf
 	digests       []digestAt // oldest first, by index
 	next          int64
 	rateDeadline  int64
@@ -39,21 +39,11 @@ type published struct {
 	settSum  Sum
 	memory   uint64
 
-	indexes   [maxTables]any // an Index for each table of the list
-	citing    *btree.Set[string]
-	said      *btree.Set[string]
-	neededBy  *btree.Set[string]
-	followers *btree.Set[string]
-	locks     *btree.Set[string]
-	sentBack  *btree.Set[string]
-	changes   eventLog
-	notes     eventLog
-	counts    []*boardpb.NamespaceCounts
-	statuses  publishedStatuses
-	current   *btree.Map[uint64, *orderBlock]
-	authors   *btree.Map[string, uint32]
-
-	loopsByName *btree.Set[string]
+	indexes [maxTables]any // an Index for each table of the list
+	trees   any            // see treesOf
+	changes eventLog
+	notes   eventLog
+	counts  []*boardpb.NamespaceCounts
 }
 
 // Publish makes the View of the state now. Boards that no entry touched since the last
@@ -90,13 +80,14 @@ func (s *State) Publish(last *View) *View {
 func (b *board) publish(at uint64) *published {
 	b.unpublished.each(func(t anyTable) { t.publish(b) })
 	b.unpublished, b.uncounted = 0, nil
-	return &published{
+	return newPublished(published{
 		name: b.name, at: at, head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
-		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
-		authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
-		statuses: b.statuses.publish(), memory: b.memory, neededBy: b.neededBy.publish(), followers: b.followers.publish(),
+		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, memory: b.memory,
+	}, publishedTrees{
+		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
+		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), followers: b.followers.publish(),
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
-	}
+	})
 }
 
 // citations are copied only when they changed: most boards cite nothing for long stretches.
@@ -141,7 +132,7 @@ func (v *View) Overdue() bool { return v.overdue }
 // BoardNames lists the boards in order, without the implicit default.
 func (v *View) BoardNames() []string {
 	var names []string
-	v.boards.Ascend("", func(name string, _ *published) bool {
+	boardsOf(v).Ascend("", func(name string, _ *published) bool {
 		if name != ClusterBoard {
 			names = append(names, name)
 		}
@@ -153,7 +144,7 @@ func (v *View) BoardNames() []string {
 // StateBytes is the live state of all boards, as their caps count it.
 func (v *View) StateBytes() uint64 {
 	var n uint64
-	v.boards.Scan(func(_ string, b *published) bool {
+	boardsOf(v).Scan(func(_ string, b *published) bool {
 		n += b.head.liveBytes
 		return true
 	})
@@ -166,15 +157,15 @@ const DefaultBoard = "default"
 // Board returns a board as the View shows it, or nil. Until its first write "default"
 // reads as an empty board at rev 0 with the default table (SPEC F-33).
 func (v *View) Board(name string) *Board {
-	if p, _ := v.boards.Get(name); p != nil && name != ClusterBoard {
+	if p, _ := boardsOf(v).Get(name); p != nil && name != ClusterBoard {
 		return &Board{published: p, view: v}
 	}
 	if name == DefaultBoard {
-		p, _ := v.boards.Get(ClusterBoard) // empty but for idempotency keys, with the default table
+		p, _ := boardsOf(v).Get(ClusterBoard) // empty but for idempotency keys, with the default table
 		settings, schema, counts := v.unwrittenDefault(p)
-		return &Board{published: &published{name: name, at: p.at, settings: settings,
-			schema: schema, head: head{settingsVersion: 1}, counts: counts, current: &btree.Map[uint64, *orderBlock]{},
-			authors: &btree.Map[string, uint32]{}, citing: p.citing}, view: v, implicit: true}
+		empty := newPublished(published{name: name, at: p.at, settings: settings, schema: schema, head: head{settingsVersion: 1}, counts: counts},
+			publishedTrees{current: &btree.Map[uint64, *orderBlock]{}, authors: &btree.Map[string, uint32]{}, citing: &btree.Set[string]{}})
+		return &Board{published: empty, view: v, implicit: true}
 	}
 	return nil
 }
