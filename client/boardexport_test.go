@@ -16,56 +16,6 @@ import (
 	"raftboard/transport/clustertest"
 )
 
-// F-19: every node writes the same board to the last byte but for who wrote it when, and
-// what was written folds to the digest the live board has.
-func TestEveryNodeExportsTheBoardAndItReplaysToTheSameDigest(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
-		ctx := background(t)
-		op := dial(t, cluster, "op", cluster.Addrs()...)
-		b := op.Board("default")
-		for i := range uint64(300) {
-			res, err := b.Append(ctx, fmt.Sprintf("facts/%d", i%40), fmt.Appendf(nil, `{"n": %d, "text": %q}`, i, strings.Repeat("é\n", 1000)), client.AppendOptions{})
-			ok(t, "append", res, err)
-			if i == 150 {
-				dead := cluster.Leader()
-				cluster.Kill(dead)
-				cluster.WaitReady()
-				cluster.Restart(dead)
-			}
-		}
-		cluster.WaitReady()
-		live, _, err := b.Describe(ctx, client.ReadOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var first string
-		for _, addr := range cluster.Addrs() {
-			var out bytes.Buffer
-			head, err := dial(t, cluster, "op", addr).Board("default").Export(ctx, &out)
-			if err != nil || head.Digest != hex.EncodeToString(live.Digest) || head.Rev != live.Head.Rev {
-				t.Fatalf("%s: %+v, %v; the live board has digest %x at rev %d", addr, head, err, live.Digest, live.Head.Rev)
-			}
-			_, records, _ := strings.Cut(out.String(), "\n")
-			records = records[:strings.LastIndex(records[:len(records)-1], "\n")]
-			if first == "" {
-				first = records
-			}
-			if records != first {
-				t.Errorf("%s writes other lines than the first node", addr)
-			}
-			if got := fold(t, out.String()); got != head.Digest {
-				t.Errorf("%s: replayed to digest %s, want %s", addr, got, head.Digest)
-			}
-			exportsRefusedWhenDamaged(t, out.String())
-		}
-		if _, err := op.Board("nowhere").Export(ctx, &bytes.Buffer{}); !errors.Is(err, client.ErrNotFound) {
-			t.Errorf("a board that is not there: %v", err)
-		}
-	})
-}
-
 // F-33: what was closed stays closed whoever leads, is read and exported by every node, and
 // whoever held work there hears of it at once.
 func TestAClosedBoardIsReadAndTakesNoWritesWhoeverLeads(t *testing.T) {

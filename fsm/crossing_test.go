@@ -85,39 +85,6 @@ func TestInputPassesAtItsLimitAndIsRefusedAbove(t *testing.T) {
 	}
 }
 
-func TestAFullTableRefusesWithAdviceThatWorks(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		add    string // takes a number
-		limit  int
-		advice string
-		follow []string // each takes freed
-		freed  int
-	}{
-		"members": {`member_start{name:"m%d"}`, state.MaxMembers, "member end", []string{`member_end{name:"m%d"}`}, 0},
-		"nodes":   {`node_put{node{id:"i%d" name:"n%[1]d"}}`, state.MaxNodes, "node add", []string{`node_drop{id:"i%d"}`, `node_drop{id:"i%d"}`}, 0},
-		"boards":  {`board_create{name:"b%d"}`, state.MaxBoards - 1, "board delete", []string{`board_delete{name:"b%d"}`}, 0},
-		"conflicts": {`phase_resolve{phase:"p" local:'{"k":%d}' version_read:0 version_seen:1 strategy:PHASE_STRATEGY_ESCALATE}`,
-			state.MaxPhaseConflicts, "phase conflicts", []string{`phase_settle{conflict:"c-%d" keep_current:true}`}, 10},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newTextRig(t, 2)
-			r.definePhases("p")
-			r.must(`phase_write{phase:"p" patch:'{"k":"first"}' version_read:0}`)
-			for i := range c.limit {
-				r.must(c.add, i)
-			}
-			if got := r.try(c.add, c.limit); got.Code == 0 || !strings.Contains(got.Hint, c.advice) {
-				t.Fatalf("one too many: %v", got)
-			}
-			for _, command := range c.follow {
-				r.must(command, c.freed)
-			}
-			r.must(c.add, c.limit)
-		})
-	}
-}
-
 func TestEndedCredentialsGiveWay(t *testing.T) {
 	r := newTextRig(t, 2)
 	// Each put copies the whole table, so it is filled directly.

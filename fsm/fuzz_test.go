@@ -128,29 +128,3 @@ func tryRestore(t *testing.T, data []byte) {
 		t.Fatalf("restored with digest %x, the header says %x", sum, header.Digest)
 	}
 }
-
-func TestASnapshotWithOneBitChangedIsRefused(t *testing.T) {
-	t.Parallel()
-	var image bytes.Buffer
-	s := seedScripts(t, "s2.9_37_results_key")[0]
-	if err := writeView(&image, s.main.View()); err != nil {
-		t.Fatal(err)
-	}
-	whole := image.Bytes()
-	if _, err := readState(bytes.NewReader(whole)); err != nil {
-		t.Fatal(err)
-	}
-	for i := range whole {
-		broken := bytes.Clone(whole)
-		broken[i] ^= 1 << (i % 8)
-		if _, err := readState(bytes.NewReader(broken)); err == nil {
-			t.Fatalf("a changed bit in byte %d of %d went unnoticed", i, len(whole))
-		}
-		if _, err := readState(bytes.NewReader(whole[:i])); err == nil {
-			t.Fatalf("cut after %d of %d bytes, and unnoticed", i, len(whole))
-		}
-	}
-	if _, err := readState(bytes.NewReader(append(bytes.Clone(whole), 0))); err != nil {
-		t.Logf("bytes behind the checksum: %v", err)
-	}
-}

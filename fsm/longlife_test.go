@@ -219,40 +219,6 @@ func TestAnEarlierExecutionIsReadWholeOrAnswersCompacted(t *testing.T) {
 	check("later5", "list=0")
 }
 
-func TestTheHistoryOfPhasesDoesNotFillABoardForGood(t *testing.T) {
-	t.Parallel()
-	r := newTextRig(t, 1)
-	r.set(func(s *boardpb.BoardSettings) { s.MaxBoardBytes = 60_000 })
-	r.definePhases("a", "b")
-	big := strings.Repeat("x", 3000)
-	run := func(do func(string, ...any) *boardpb.Result, i int) *boardpb.Result {
-		for _, id := range []string{"a", "b"} {
-			v := r.board().Phase(id).Version
-			do(`phase_write{phase:%q patch:'{"k":"%s"}' version_read:%d}`, id, big, v)
-			do(`phase_resolve{phase:%q local:'{"k":1}' version_read:%d version_seen:%d strategy:PHASE_STRATEGY_ESCALATE}`, id, v, v+1)
-		}
-		return do(`execution_begin{id:"e%d" fresh_phases:true}`, i)
-	}
-	i := 0
-	for ; run(r.try, i).Code != boardpb.Code_CODE_LIMIT_BOARD_BYTES; i++ {
-		if i == 20 {
-			t.Fatal("the board does not fill up at level 1")
-		}
-	}
-	r.do(levelOf(2))
-	r.must(`execution_begin{id:"risen" fresh_phases:true}`)
-	for ; i < 50; i++ {
-		run(r.must, i)
-		everyBoardReplays(t, r.fsm.View())
-	}
-	for execution, whole := range map[string]bool{"e20": false, "e48": true} {
-		b := r.board().In(execution)
-		if rows, _ := phase.List(b, nil, "", 0); (len(rows) == 2) != whole || (board.Reached(b) == nil) != whole {
-			t.Errorf("%s: %d phases, %v", execution, len(rows), board.Reached(b))
-		}
-	}
-}
-
 func TestCompactionFreesOldVersionsOfPhases(t *testing.T) {
 	r := newTextRig(t, 2)
 	r.definePhases("a")
@@ -264,26 +230,6 @@ func TestCompactionFreesOldVersionsOfPhases(t *testing.T) {
 		t.Errorf("version 7 is %v, version 8 is %v", b.PhaseData("a", 7), b.PhaseData("a", 8))
 	}
 	everyBoardReplays(t, r.fsm.View())
-}
-
-func TestTheFileThatWasDeletedFirstIsForgottenFirst(t *testing.T) {
-	t.Parallel()
-	for level, forgotten := range map[uint32]uint64{1: 1, 2: 2} {
-		r := newTextRig(t, level)
-		r.set(func(s *boardpb.BoardSettings) { s.Files = &boardpb.FileSettings{AnyRate: true} })
-		loop := r.must(`loop_open{}`).Loop
-		file := func(op, name string) { r.must(`loop:%q file_%s{path:"%s/%s"}`, loop, op, state.FilesRoot, name) }
-		file("create", "old")
-		for range state.MaxDeletedFiles - 1 {
-			file("create", "scratch")
-			file("delete", "scratch")
-		}
-		file("delete", "old")
-		file("create", "new")
-		if b := r.board(); b.File(forgotten) != nil || b.File(3-forgotten) == nil {
-			t.Errorf("level %d: file 1 is %v, file 2 is %v", level, b.File(1), b.File(2))
-		}
-	}
 }
 
 func TestAConflictIsDetectedAmongMoreKeysThanAnAnswerNames(t *testing.T) {

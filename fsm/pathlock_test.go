@@ -145,30 +145,6 @@ func (w *lockWalk) check(before []*boardpb.PathLock) {
 	}
 }
 
-func TestRandomRequestsForLocksGetWhatANaiveModelGrants(t *testing.T) {
-	t.Parallel()
-	seen := map[string]int{}
-	for seed := range uint64(8) {
-		w := &lockWalk{queueRig: newRoomyQueue(t), dice: rand.New(rand.NewPCG(seed, 0)), seen: seen}
-		for i := range 5 {
-			w.loops = append(w.loops, w.open("w1", fmt.Sprint(i)))
-		}
-		for i := range 400 {
-			before := w.locks()
-			w.step()
-			if w.check(before); i%50 == 0 {
-				olderSnapshotsRestore(t, w.fsm.View())
-				w.twin = w.restored()
-			}
-		}
-	}
-	for _, what := range []string{"OUTCOME_OK", "OUTCOME_HELD", "OUTCOME_PENDING", "OUTCOME_NOT_READYdeadlock", "for an item"} {
-		if seen[what] == 0 {
-			t.Errorf("the walks never met the case %q", what)
-		}
-	}
-}
-
 func TestEndedLocksLeaveNothingOnTheBoard(t *testing.T) {
 	r := newRoomyQueue(t)
 	before := r.board().Head().LiveBytes

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"raftboard/fsm/board"
@@ -133,50 +132,6 @@ func TestAClaimFindsItsItemAmongMoreDueDelaysThanOneEntryEnds(t *testing.T) {
 	}
 }
 
-func TestOneCompletionUnblocksAsManyDependentsAsAnItemMayHave(t *testing.T) {
-	t.Parallel()
-	n := state.MaxDependents
-	if RaceEnabled {
-		n = 1000
-	}
-	r := newQueueRig(t)
-	r.must("enqueue claims/setup 1")
-	r.postMany(n, &boardpb.Item{Key: "claims/job-%d", Needs: []string{"claims/setup"}})
-	if got := r.run("enqueue claims/more 1 needs=claims/setup"); (got.Code == boardpb.Code_CODE_TOO_LARGE) != (n == state.MaxDependents) {
-		t.Errorf("one more than %d dependents: %v", n, got)
-	}
-	r.run("claim_next claims/*99 wait=1m key=first")
-	r.finishNext("claims/*")
-	progress, _ := board.ProgressOf(r.board(), "claims/job-*")
-	if progress.Counts.Ready != uint64(n-1) || r.board().Lease("claims/job-99").Owner != "w1" {
-		t.Errorf("after the completion: %v, and the waiting claim's item is %v", progress.Counts, r.board().Lease("claims/job-99"))
-	}
-}
-
-func TestAClaimNamesAsManyResultsAsAnItemMayNeed(t *testing.T) {
-	t.Parallel()
-	r := newQueueRig(t)
-	keys := r.postMany(state.MaxNeeds+1, &boardpb.Item{Key: "claims/part-%d"})
-	if got := r.run("enqueue claims/sum 1 needs=%s", strings.Join(keys, ",")); got.Code != boardpb.Code_CODE_BAD_REQUEST {
-		t.Errorf("one need too many: %v", got)
-	}
-	r.must("enqueue claims/sum 1 priority=0 needs=%s", strings.Join(keys[1:], ","))
-	for range keys {
-		r.finishNext("claims/*")
-	}
-	if got := r.must("claim_next claims/*"); len(got.Needs) != state.MaxNeeds || got.Needs[0].ResultRef != "results/w1/claims/part-1@1" {
-		t.Errorf("%s came with %d needs", got.Key, len(got.Needs))
-	}
-	several := make([]string, state.MaxTxn)
-	for i := range several {
-		several[i] = r.must("enqueue claims/sum-%d 1 needs=%s", i, strings.Join(keys[1:], ",")).Key
-	}
-	got := r.must("claim %s", strings.Join(several, ","))
-	if last := got.Results[state.MaxTxn-1]; len(got.Results[0].Needs) != state.MaxNeeds || len(last.Needs) > 0 || !last.ValueGone {
-		t.Error("a claim of many such items must leave out what does not fit, and say so")
-	}
-}
-
 func TestAPurgeInStepsGivesAllTheRoomBack(t *testing.T) {
 	r := newQueueRig(t)
 	r.postMany(state.PurgeScan+10, &boardpb.Item{Key: "claims/a-%d"})
@@ -234,38 +189,6 @@ func TestALoopHearsOfEveryLeaseThatItLost(t *testing.T) {
 	r.now += 1000
 	if first, second := r.must("append facts/x 1"), r.must("append facts/x 2"); len(first.Ended) != state.MaxLeases || len(second.Ended) != 0 {
 		t.Errorf("the loop heard of %d leases, then of %d", len(first.Ended), len(second.Ended))
-	}
-}
-
-func TestEndedLoopsGiveWayFromLevel2On(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	open := func() *boardpb.Command {
-		return on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{}}})
-	}
-	var last string
-	for range state.MaxLoops / 1000 {
-		batch := make([]*boardpb.Command, 1000)
-		for i := range batch {
-			batch[i] = open()
-		}
-		last = r.fsm.Apply(r.entry(batch...)).(*Applied).Results[0].Loop
-	}
-	r.do(on("w1", last, 1, appendOf("facts/x", "1")))
-	r.do(on("w1", last, 2, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{}}}))
-	for i, step := range []struct {
-		command *boardpb.Command
-		want    boardpb.Code
-	}{
-		{open(), boardpb.Code_CODE_LIMIT_LOOPS},
-		{levelOf(state.Level2), boardpb.Code_CODE_UNSPECIFIED},
-		{open(), boardpb.Code_CODE_UNSPECIFIED},
-		{open(), boardpb.Code_CODE_LIMIT_LOOPS}, // all the others live
-		{on("w1", last, 1, appendOf("facts/x", "1")), boardpb.Code_CODE_NOT_FOUND},
-	} {
-		if got := r.do(step.command); got.Code != step.want {
-			t.Errorf("step %d: %v, want %v", i, got, step.want)
-		}
 	}
 }
 

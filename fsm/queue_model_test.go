@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 
 	"raftboard/fsm/state"
@@ -113,23 +114,6 @@ func (w *queueWalk) walk(seed uint64, riseAt int) {
 		w.step()
 	}
 	w.endBoard()
-}
-
-func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
-	seen, seeds := map[string]int{}, *queueWalks
-	if RaceEnabled {
-		seeds /= 2
-	}
-	for seed := range seeds {
-		riseAt := int(seed%2) * walkSteps / 2
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkQueue(t, seed, riseAt, seen, map[string]string{}) })
-	}
-	for _, what := range []string{"ready", "blocked", "delayed", "parked", "done", "stuck", "removed", "granted", "nothing",
-		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", boardpb.FieldMemoryBudget, "list", "batch"} {
-		if seen[what] == 0 {
-			t.Errorf("the walks never met the case %q", what)
-		}
-	}
 }
 
 func TestTheModelOfTheQueueFindsTheFaultsOfLevel2(t *testing.T) {

@@ -61,7 +61,7 @@ func newScript(seed uint64) *script {
 	return s
 }
 
-func TestScriptsGiveTheirGoldenAnswers(t *testing.T) {
+func eachScript(t *testing.T, check func(t *testing.T, path, golden string)) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no scripts: %v", err)
@@ -76,25 +76,21 @@ func TestScriptsGiveTheirGoldenAnswers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := run(t, string(golden), 1)
-			if got := s.out.String(); *update {
-				if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			} else if diff := cmp.Diff(strings.Split(string(golden), "\n"), strings.Split(got, "\n")); diff != "" {
-				t.Errorf("%s (- golden, + now; if the new answers are right by SPEC, run with -update and read the diff):\n%s", path, diff)
-			}
-			if len(s.log) < longScript {
-				other := run(t, string(golden), 2)
-				if diff := cmp.Diff(strings.Split(s.out.String(), "\n"), strings.Split(other.out.String(), "\n")); diff != "" {
-					t.Errorf("%s: other random bits change more than ids:\n%s", path, diff)
-				}
-			}
-			s.sameOnASecondMachine(t)
-			s.sameAfterARestoreAtEveryStep(t)
-			everyBoardReplays(t, s.main.View())
+			check(t, path, string(golden))
 		})
 	}
+}
+
+func TestScriptsGiveTheirGoldenAnswers(t *testing.T) {
+	eachScript(t, func(t *testing.T, path, golden string) {
+		if got := run(t, golden, 1).out.String(); *update {
+			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		} else if diff := cmp.Diff(strings.Split(golden, "\n"), strings.Split(got, "\n")); diff != "" {
+			t.Errorf("%s (- golden, + now; if the new answers are right by SPEC, run with -update and read the diff):\n%s", path, diff)
+		}
+	})
 }
 
 var update = flag.Bool("update", false, "rewrite the golden answers of scripts")

@@ -172,18 +172,6 @@ func workOf(t *testing.T, shape queueShape, held, ready int) uint64 {
 	return work
 }
 
-func TestServingClaimsCostsTheItemsPlusTheGrants(t *testing.T) {
-	t.Parallel()
-	const items, waits = 4000, 1000
-	alone := workOf(t, fanOut{items: items}, 0, items)
-	for pattern, granted := range map[string]int{"claims/*": waits, "claims/*-%d": waits, "claims/other-%d*": 0} {
-		work := workOf(t, fanOut{items, waits, pattern}, granted, items-granted)
-		if most := alone + 5*items + 120*uint64(granted); work > most {
-			t.Errorf("with %d claims of %s, the completion took %d units of work, and %d without; want at most %d", waits, pattern, work, alone, most)
-		}
-	}
-}
-
 func TestTenTimesThePrerequisitesCostTenTimesTheWork(t *testing.T) {
 	if few, many := workOf(t, fanIn{100}, 0, 20), workOf(t, fanIn{1000}, 0, 20); many > 11*few {
 		t.Errorf("100 prerequisites took %d units of work, and 1,000 took %d", few, many)

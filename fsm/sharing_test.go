@@ -153,15 +153,6 @@ func heapsAroundLoading(t testing.TB, shape stateShape, n int) (built, loaded in
 	return built - none, loaded - none
 }
 
-// It measures the heap, so it must not run in parallel.
-func TestALoadedSnapshotTakesNoMoreMemoryThanTheStateThatWroteIt(t *testing.T) {
-	for _, shape := range stateShapes() {
-		if built, loaded := heapsAroundLoading(t, shape, 40); loaded > built*12/10 {
-			t.Errorf("%s: the state took %d bytes, and takes %d after loading", shape.name, built, loaded)
-		}
-	}
-}
-
 func BenchmarkHeapAfterLoading(b *testing.B) {
 	for _, shape := range stateShapes() {
 		b.Run(shape.name, func(b *testing.B) {

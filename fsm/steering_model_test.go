@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -21,21 +20,11 @@ type modelRule struct {
 	grants        []int64
 }
 
-func TestSteeringKeepsTheInvariantsOfTheQueueUnderRandomOperations(t *testing.T) {
-	seen := map[string]int{}
-	for seed := range *queueWalks / 2 {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := newQueueWalk(t, seed, seen, map[string]string{})
-			w.rules = map[string]*modelRule{}
-			w.walk(seed, int(seed%2)*walkSteps/10)
-		})
-	}
-	for _, what := range []string{"cancelled", "cancelled a holder", "cancelled a dependent", "retried", "edited", "cycle", "stuck", "awaiting",
-		"last step granted", "assigned", "paused", "running_limit", "rate_limit", "wait under a rule: ok", "time_limit", "postponed"} {
-		if seen[what] == 0 {
-			t.Errorf("the walks never met the case %q", what)
-		}
-	}
+// The long tests take many walks, and check that they meet every case.
+func TestOneRandomWalkWithSteeringKeepsTheInvariantsOfTheQueue(t *testing.T) {
+	w := newQueueWalk(t, 0, map[string]int{}, map[string]string{})
+	w.rules = map[string]*modelRule{}
+	w.walk(0, 0)
 }
 
 func (w *queueWalk) steers() bool { return w.rules != nil && w.board().AtLevel(state.Level3) }

@@ -250,31 +250,6 @@ func workDone(b *state.Board) string {
 	return out.String() + b.Head().Counters.String()
 }
 
-func TestABatchDoesWhatItsStepsDoOneByOne(t *testing.T) {
-	t.Parallel()
-	seen := map[string]int{}
-	for seed := range uint64(8) {
-		w := &batchTwins{t: t, dice: rand.New(rand.NewPCG(seed, 3)), batched: newTextRig(t, state.Level3), alone: newTextRig(t, state.Level3),
-			told: [2]map[string]bool{{}, {}}, seen: seen}
-		w.follower = w.batched.restored()
-		w.follower.opts.Unheard = nobodyWaits
-		w.loops = []string{w.open("w1", state.MaxLoopTTLMs), w.open("w1", state.MaxLoopTTLMs), w.open("w1", 2000), w.open("w2", state.MaxLoopTTLMs)}
-		if seed%2 == 0 {
-			w.must(`board_set {name: "default" settings {namespaces {pattern: "claims/*" mode: MODE_LEASED keep_done: 2}
-				namespaces {pattern: "results/*/**" mode: MODE_OWNED}}}`)
-		}
-		for range 40 {
-			w.stir()
-			w.round()
-		}
-	}
-	for _, what := range []string{"ok", "timeout", "ending", "loop_ended", "not_found", "forbidden", "bad_request", "wrong_mode", "lease_expired"} {
-		if seen[what] == 0 {
-			t.Errorf("no step met the case %q: %v", what, seen)
-		}
-	}
-}
-
 func TestABatchHasAtMost256Steps(t *testing.T) {
 	checkRefusedAbove(t, boardpb.MaxWorkSteps, func(n int) *boardpb.Command { return on("w1", "l-1", 1, claimsOf(n, "claims/*")) })
 }

@@ -45,7 +45,7 @@ unpack() {
     edit "$other/recorder.sed" "$1"/fsm/*_test.go
   done
   for other in "${releases[@]:index}"; do
-    edit "$other/scripts.sed" "$1"/cmd/raftboard/testdata/script/*.txtar
+    edit "$other/scripts.sed" "$1"/cmd/raftboard/testdata/script*/*.txtar
     edit "$other/go.sed" "$1"/cmd/raftboard/*_test.go
     edit "$other/python.sed" "$1"/client/python/tests/*.py
   done

@@ -25,7 +25,7 @@ for tag in faults race; do
   packages=$(changed '*.go' | while read -r file; do
     if grep -qE "^//go:build (.*[ (])?$tag" "$file"; then echo "./$(dirname "$file")"; fi
   done | sort -u)
-  [ -z "$packages" ] || lint --build-tags $tag $packages
+  [ -z "$packages" ] || lint --build-tags $tag,long $packages
 done
 if [ -n "$(changed 'cmd/peerbench/*.go')" ]; then
   cd cmd/peerbench # a module of its own

@@ -21,60 +21,6 @@ func outages() map[string]func(*clustertest.Cluster, int) {
 	}
 }
 
-func TestEveryHandoverWorksBesideADeadOrHungVoter(t *testing.T) {
-	t.Parallel()
-	for _, act := range []string{"step-down", "stop", "remove", "demote"} {
-		for outage, fail := range outages() {
-			t.Run(act+"/"+outage, func(t *testing.T) {
-				bubble(t, func(t *testing.T) {
-					c := clustertest.Start(t, clustertest.Options{Nodes: 5})
-					old := c.Leader()
-					var away int // the voter that raft would pick: the first of its configuration
-					for _, id := range c.Running(old).Node().Status().Voters {
-						for i := range c.Members {
-							if c.Running(i).NodeID() == id {
-								away = i
-							}
-						}
-						if away != old {
-							break
-						}
-					}
-					asked, name := c.Follower(away), c.Members[old].Name
-					op, ctx := operator(t, c, asked)
-					fail(c, away)
-					began, done := time.Now(), make(chan error, 1)
-					go func() {
-						var err error
-						switch act {
-						case "step-down":
-							_, err = op.StepDown(ctx, &wirepb.StepDownRequest{})
-						case "stop":
-							err = c.Stop(old)
-						case "remove":
-							_, err = op.Remove(ctx, &wirepb.RemoveRequest{Id: name})
-						case "demote":
-							_, err = op.Demote(ctx, &wirepb.DemoteRequest{Id: name})
-						}
-						done <- err
-					}()
-					next := c.Leader(old)
-					if took := time.Since(began); took >= 500*time.Millisecond {
-						t.Errorf("another node led only after %v", took)
-					}
-					if err := <-done; err != nil {
-						t.Fatal(err)
-					}
-					as(t, c, "w1", asked).ok(set("results/w1/a", "1"))
-					if got := voters(t, c, next); (got == 4) != (act == "remove" || act == "demote") {
-						t.Errorf("%d voters are left", got)
-					}
-				})
-			})
-		}
-	}
-}
-
 func TestAFollowerRemovesALeaderThatHasJustFailed(t *testing.T) {
 	t.Parallel()
 	for outage, fail := range outages() {

@@ -8,10 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"google.golang.org/protobuf/proto"
 
@@ -313,6 +316,202 @@ func TestAnHourOfForwardingLoseNoCommandToTheAgeOfAConnection(t *testing.T) {
 				t.Fatalf("write %d became version %d", n, r.Version)
 			}
 			time.Sleep(25 * time.Second)
+		}
+	})
+}
+
+func TestEveryHandoverWorksBesideADeadOrHungVoter(t *testing.T) {
+	t.Parallel()
+	for _, act := range []string{"step-down", "stop", "remove", "demote"} {
+		for outage, fail := range outages() {
+			t.Run(act+"/"+outage, func(t *testing.T) {
+				bubble(t, func(t *testing.T) {
+					c := clustertest.Start(t, clustertest.Options{Nodes: 5})
+					old := c.Leader()
+					var away int // the voter that raft would pick: the first of its configuration
+					for _, id := range c.Running(old).Node().Status().Voters {
+						for i := range c.Members {
+							if c.Running(i).NodeID() == id {
+								away = i
+							}
+						}
+						if away != old {
+							break
+						}
+					}
+					asked, name := c.Follower(away), c.Members[old].Name
+					op, ctx := operator(t, c, asked)
+					fail(c, away)
+					began, done := time.Now(), make(chan error, 1)
+					go func() {
+						var err error
+						switch act {
+						case "step-down":
+							_, err = op.StepDown(ctx, &wirepb.StepDownRequest{})
+						case "stop":
+							err = c.Stop(old)
+						case "remove":
+							_, err = op.Remove(ctx, &wirepb.RemoveRequest{Id: name})
+						case "demote":
+							_, err = op.Demote(ctx, &wirepb.DemoteRequest{Id: name})
+						}
+						done <- err
+					}()
+					next := c.Leader(old)
+					if took := time.Since(began); took >= 500*time.Millisecond {
+						t.Errorf("another node led only after %v", took)
+					}
+					if err := <-done; err != nil {
+						t.Fatal(err)
+					}
+					as(t, c, "w1", asked).ok(set("results/w1/a", "1"))
+					if got := voters(t, c, next); (got == 4) != (act == "remove" || act == "demote") {
+						t.Errorf("%d voters are left", got)
+					}
+				})
+			})
+		}
+	}
+}
+
+// T-83 at a twentieth of its size: 2,500 commits instead of 50,000, in entries of up to 16; 80
+// entries kept behind a snapshot instead of 10,240; and a link of 100 kB/s instead of 1 MB/s, so
+// that the snapshot takes as long. Its second part, a follower with a tail that never committed, is
+// TestP4AnInstallThatRepeatsItselfEndsTheProcessAndARestartHeals of node.
+func TestT83AFollowerFarBehindASlowLinkCatchesUpWhileWritesGoOn(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		var said [3]journal
+		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) {
+			cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 30, 80, time.Second
+			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &said[i], Level: hclog.Info})
+		}})
+		late, leader := c.Follower(), c.Leader()
+		had := c.Members[late].Server.Node().Status().LastLog
+		c.Kill(late)
+		for i := range 5 { // a cut reaches back to the oldest of three snapshots
+			fill(t, c, leader, 500*i, 500*(i+1))
+			time.Sleep(5 * time.Second)
+		}
+		if first := c.Members[leader].Server.Node().Status().FirstLog; first <= had {
+			t.Fatalf("the log of the leader begins at %d, the follower has %d: it was not truncated", first, had)
+		}
+		for _, m := range c.Members {
+			if m.Index != late {
+				c.Net.SetShape(m.Host, c.Members[late].Host, clustertest.Shape{Rate: 100_000})
+			}
+		}
+		stop := make(chan struct{})
+		var writing sync.WaitGroup
+		w := as(t, c, "w1", leader)
+		writing.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-stop:
+					return
+				case <-time.After(time.Second):
+					w.apply(set(fmt.Sprintf("results/w1/k%d", i%2500), `"`+strings.Repeat("y", 1000)+`"`))
+				}
+			}
+		})
+		c.Restart(late)
+		began := time.Now()
+		c.WaitReady(late)
+		took := time.Since(began)
+		time.Sleep(10 * time.Second)
+		close(stop)
+		writing.Wait()
+		theSameOnEveryNode(t, c)
+		sent := c.Members[leader].Server.Node().Status().SnapshotsSent
+		t.Logf("ready after %v, %d snapshots sent", took, sent)
+		if took < 10*time.Second || sent == 0 {
+			t.Errorf("it was ready after %v, %d snapshots were sent: this shows nothing", took, sent)
+		}
+		if sent > 3 {
+			t.Errorf("%d snapshots were sent", sent)
+		}
+		if shown := clusterStatus(t, c, late).Nodes; len(shown) != 3 {
+			t.Errorf("%d nodes", len(shown))
+		} else {
+			for _, n := range shown {
+				if n.Name == c.Members[leader].Name && n.SnapshotsSent != sent {
+					t.Errorf("status shows %d snapshots sent, it were %d", n.SnapshotsSent, sent)
+				}
+			}
+		}
+		want := int(took/(5*time.Second)) / 2 // a part of the time is an election, and raft's own steps
+		if got := said[leader].count("reading a snapshot to send it"); got < want {
+			t.Errorf("the leader said %d times in %v how far it is", got, took)
+		}
+		if got := said[late].count("writing a snapshot"); got < want {
+			t.Errorf("the follower said %d times in %v how far it is", got, took)
+		}
+	})
+}
+
+// Trials T-33 and T-34 for a desk: what 50 writers say while the leader is killed twice is there once, in the
+// order of each of them, under the number that its writer was told.
+func TestT33EveryAcknowledgedMessageIsSaidOnceInItsWritersOrder(t *testing.T) {
+	t.Parallel()
+	const writers, each = 50, 20
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		face := lines(c)
+		var crowd []*participant
+		for w := range writers {
+			crowd = append(crowd, newParticipant(t, face, fmt.Sprintf("w%d", w), w%len(face)))
+		}
+		var mu sync.Mutex
+		said := map[uint64]string{} // by the number that was acknowledged
+		var all sync.WaitGroup
+		for _, p := range crowd {
+			all.Go(func() {
+				for n := range each {
+					text := fmt.Sprintf("%s says %d", p.name, n)
+					r := p.do(&boardpb.Command{Board: "default", Op: &boardpb.Command_Post{
+						Post: &boardpb.Post{Desk: "ops", Content: text, Under: &boardpb.Post_NoParent{NoParent: true}}}})
+					mu.Lock()
+					if was := said[r.Version]; r.Outcome != boardpb.Outcome_OUTCOME_OK || was != "" {
+						t.Errorf("%q got %v; under that number there was %q", text, r, was)
+					}
+					said[r.Version] = text
+					mu.Unlock()
+				}
+			})
+		}
+		for kill := range 2 {
+			c.Eventually("a part is said", func() bool {
+				mu.Lock()
+				defer mu.Unlock()
+				return len(said) >= (kill+1)*writers*each/4
+			})
+			leader := c.Leader()
+			c.Kill(leader)
+			c.Leader()
+			c.Restart(leader)
+			c.WaitReady()
+		}
+		all.Wait()
+		lost, replayed := 0, 0
+		for _, p := range crowd {
+			lost, replayed = lost+p.unanswered, replayed+p.replayed
+		}
+		if lost == 0 || replayed == 0 {
+			t.Errorf("%d tries were lost, %d answers given again: the killed leaders were in nobody's way", lost, replayed)
+		}
+		theSameOnEveryNode(t, c)
+		for node := range face {
+			next, messages := map[string]int{}, saidAt(t, face[node], "ops")
+			if len(messages) != writers*each {
+				t.Fatalf("node %d holds %d messages, want %d", node, len(messages), writers*each)
+			}
+			for _, m := range messages {
+				who := m.Author.Id
+				if want := fmt.Sprintf("%s says %d", who, next[who]); m.Content != want || said[m.Sequence] != want {
+					t.Fatalf("node %d: message %d is %q; its writer's next is %q, and %q was acknowledged", node, m.Sequence, m.Content, want, said[m.Sequence])
+				}
+				next[who]++
+			}
 		}
 	})
 }

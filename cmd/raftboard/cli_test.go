@@ -3,8 +3,6 @@ package main
 import (
 	"encoding/json"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -83,59 +81,6 @@ func offline(name string) bool {
 		return true
 	}
 	return false
-}
-
-// T-88: without a reachable node every verb says so, soon, with address and fix, and leaves nothing behind.
-func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
-	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
-	calls := lines()
-	base := t.TempDir()
-	dirs := []string{filepath.Join(base, "a"), filepath.Join(base, "b", "deep"), filepath.Join(base, "c")}
-	for _, dir := range dirs {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	n := 0
-	for _, c := range leaves(testApp().root()) {
-		name := strings.TrimPrefix(c.CommandPath(), "raftboard ")
-		if offline(name) {
-			continue
-		}
-		line, known := calls[name]
-		if !known {
-			t.Errorf("no call of %q in this test", name)
-			continue
-		}
-		dir := dirs[n%len(dirs)]
-		n++
-		began := time.Now()
-		stdout, stderr, status := raftboard(t, dir, []string{"RAFTBOARD_ENDPOINTS=" + addr}, strings.Fields(line)...)
-		if name == "txn" { // its input is looked at first
-			if status != 7 {
-				t.Errorf("txn of nothing: status %d, %s", status, stderr)
-			}
-			continue
-		}
-		if status != 5 || !strings.Contains(stderr, addr+": connection refused") || !strings.Contains(stderr,
-			"\nhint: ") || stdout != "" {
-			t.Errorf("%s: status %d, stdout %q, stderr %q", line, status, stdout, stderr)
-		}
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("%s took %v", line, took)
-		}
-	}
-	for _, dir := range dirs {
-		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-			t.Errorf("%s holds %v (%v)", dir, left, err)
-		}
-	}
 }
 
 // T-73: each address is named with its own cause.

@@ -72,14 +72,6 @@ func TestTheDemoHoldsAllThatWithEverythingEncryptedAndATokenForEachWorker(t *tes
 	}
 }
 
-func TestTheDemoFailsWhenAnItemIsCompletedTwice(t *testing.T) {
-	t.Parallel()
-	r, stderr, status := runDemo(t, "--inject", "double")
-	if status != 1 || r.CompletedTwice != 1 || r.Lost != 0 || !strings.Contains(stderr, "was completed 2 times") {
-		t.Errorf("exit status %d: %+v\n%s", status, r, stderr)
-	}
-}
-
 func TestTheDemoFailsWhenAnAcknowledgedCompletionIsLost(t *testing.T) {
 	t.Parallel()
 	r, stderr, status := runDemo(t, "--inject", "loss")

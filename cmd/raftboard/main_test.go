@@ -32,10 +32,12 @@ func TestMain(m *testing.M) {
 	testscript.Main(everyFlagIsRun{m}, map[string]func(){"raftboard": func() { os.Exit(recordedMain()) }})
 }
 
-func TestTranscripts(t *testing.T) {
+func TestTranscripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+func runScripts(t *testing.T, dir string) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Dir:                 dir,
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(8 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
 		Setup: func(env *testscript.Env) error {
@@ -143,7 +145,7 @@ type lastServer struct{}
 
 // testscript's own stop ends a script as passed, and takes precedence over a command of that name.
 func TestNoScriptStopsEarly(t *testing.T) {
-	scripts, _ := filepath.Glob("testdata/script/*.txtar")
+	scripts, _ := filepath.Glob("testdata/script*/*.txtar")
 	for _, name := range scripts {
 		if text, err := os.ReadFile(name); err != nil || strings.Contains(string(text), "\nstop") {
 			t.Errorf("%s skips what follows its stop: end a server with shutdown (%v)", name, err)

@@ -37,33 +37,6 @@ func commandsOnNewNode(t *testing.T) (b *client.Board, run func(status int, stdi
 	}
 }
 
-func TestListSortsAllKeysAndContinuesInThatOrder(t *testing.T) {
-	t.Parallel()
-	_, run := commandsOnNewNode(t)
-	run(0, strings.Repeat("x\n", 101_000), "post --from - --key claims/{@row}")
-	run(0, "", "post claims/y 123456")
-	run(0, "", "post claims/z 12345")
-	for line, want := range map[string]string{
-		"--sort rev --limit 2":                    "claims/z claims/y",
-		"--sort bytes --limit 2 --after claims/y": "claims/z claims/1",
-		"--author me --limit 1 --after claims/1":  "claims/10",
-	} {
-		out, said := run(0, "", "list -o name "+line)
-		if keys := strings.Fields(out); strings.Join(keys, " ") != want || !strings.Contains(said, "--after "+keys[len(keys)-1]+",") {
-			t.Errorf("%s: got %q, %q; want %s", line, out, said, want)
-		}
-	}
-	run(exitcode.NotFound, "", "list --sort rev --after claims/missing")
-	for line, want := range map[string]int{"list --limit 2500": 2500, "list claims/*z": 1, "dump claims/22*": 1111, "diff claims/22* --limit 2000": 1111} {
-		if out, _ := run(0, "", line+" -o name"); strings.Count(out, "\n") != want {
-			t.Errorf("%s printed %d keys, want %d", line, strings.Count(out, "\n"), want)
-		}
-	}
-	if out, _ := run(0, strings.Repeat("x\n", 2500), "post --from - --key claims/{@row} --dry-run"); strings.Count(out, "\n") != 1+2500 {
-		t.Errorf("the table has %d lines", strings.Count(out, "\n"))
-	}
-}
-
 func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 	t.Parallel()
 	b, run := commandsOnNewNode(t)

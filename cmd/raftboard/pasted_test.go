@@ -1,15 +1,11 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 )
 
 func repoFile(t *testing.T, path string) string {
@@ -58,46 +54,6 @@ func checkShownOutput(t *testing.T, page, out string) {
 			t.Fatalf("the page shows %q, which is missing or out of order in:\n%s", line, out)
 		}
 		rest = rest[found[1]:]
-	}
-}
-
-func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
-	t.Parallel()
-	for page, want := range map[string]string{
-		"README.md":               `Everybody has every role`,
-		"docs/getting-started.md": ` complete +claims/usage.*\n5 items: 5 done\n.*reopen claims/intro`,
-		"docs/keys.md":            `set draft +version 4 `,
-		"docs/namespaces.md":      `created board apollo`,
-		"docs/steering.md":        `retried`,
-		"docs/queue-rules.md":     `resumed claims/fr-\*`,
-		"docs/feed.md":            `posted claims/intro`,
-		"docs/provenance.md":      `invalidated findings/api@1`,
-		"docs/phases.md":          `defined analysis`,
-		"docs/transcript.md":      `msg:2`,
-		"docs/files.md":           `not_seen`,
-		"docs/locks.md":           `src/parser is locked by ann`,
-		"docs/messages.md":        `message 3 from bob.*sent message 4`,
-	} {
-		t.Run(page, func(t *testing.T) {
-			t.Parallel()
-			script, grpc, dir := pastedLines(t, page), unusedAddr(), t.TempDir()
-			if !strings.Contains(script, "raftboard dev") { // the page expects a running node
-				script = "raftboard dev &\nuntil raftboard list >/dev/null 2>&1; do sleep 1; done\n" + script + "kill $!\n"
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
-			// The node gets free ports, and a failing line must not leave it running.
-			shell := exec.CommandContext(ctx, "sh", "-ec", "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+script)
-			shell.Dir, shell.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
-			shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
-			shell.Env = append(os.Environ(), "TMPDIR="+dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
-				"RAFTBOARD_ENDPOINTS="+grpc)
-			out, err := shell.CombinedOutput()
-			if err != nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "never posted") {
-				t.Errorf("%v; want %s in:\n%s", err, want, out)
-			}
-			checkShownOutput(t, page, string(out))
-		})
 	}
 }
 

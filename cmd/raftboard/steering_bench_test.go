@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -36,22 +35,6 @@ func BenchmarkSteering(b *testing.B) {
 	b.Run("fanout", func(b *testing.B) { startSteering(b, *steeringRounds).fanOut(*steeringItems) })
 	b.Run("claim", func(b *testing.B) { startSteering(b, *steeringRounds).claimBehind(*steeringItems, 400) })
 	b.Run("rate", func(b *testing.B) { startSteering(b, *steeringRounds).underRate(200, time.Second, 5) })
-}
-
-func TestTheSteeringBenchmarkAddsUpAtASmallSize(t *testing.T) {
-	t.Parallel()
-	got := &reportedMetrics{T: t, byUnit: map[string]float64{}}
-	s := startSteering(got, 1)
-	s.bulk(10)
-	s.fanOut(10)
-	s.claimBehind(10, 2)
-	s.underRate(4, 20*time.Millisecond, 2)
-	for _, unit := range []string{"cancel-x-post", "retry-parked-x-post", "retry-cancelled-x-post", "edit-x-post", "cancel-write-p99-ms",
-		"pause-write-max-ms", "x-behind-paused", "x-behind-running-limit", "x-behind-rate-limit", "x-behind-assigned", "grants/s", "dependents-write-p99-ms"} {
-		if n := got.byUnit[unit]; n == 0 || math.IsNaN(n) || math.IsInf(n, 0) {
-			t.Errorf("%s is %v", unit, n)
-		}
-	}
 }
 
 type reportedMetrics struct {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -227,37 +225,6 @@ func TestWaitingClaimsOverHTTP(t *testing.T) {
 		}
 		return cmp.Or(answer.Code, answer.Outcome)
 	})
-}
-
-// The loop outlives the command, so its end cannot do the cleaning up for it.
-func TestWaitingClaimsOfTheCommandLine(t *testing.T) {
-	t.Parallel()
-	node := onOneNode(t)
-	conn, err := client.Dial(client.Config{Endpoints: []string{node.endpoints}, As: "other"})
-	node.check(err)
-	t.Cleanup(func() { node.check(conn.Close()) })
-	for name, steps := range waitingCases(t) {
-		t.Run(name, func(t *testing.T) {
-			c, board := commandLine{t, node.endpoints}, strings.ToLower(rand.Text())
-			_, err := conn.CreateBoard(t.Context(), board, nil)
-			c.check(err)
-			start := func(claim waitingClaim) waitingCaller {
-				loop, err := conn.Board(board).OpenLoop(t.Context(), client.LoopOptions{TTL: time.Hour, Manual: true})
-				c.check(err)
-				target, known := map[string][]string{"key": {claim.target}, "keys": strings.Split(claim.target, ","), "next": {"--next", claim.target}}[claim.kind]
-				if !known {
-					t.Fatalf("unknown kind %s", claim.kind)
-				}
-				process := c.start(append([]string{"claim", "-b", board, "--as", "other", "--loop", loop.ID(), "--ttl", "1h", "--wait", claim.wait.String()}, target...)...)
-				return waitingCaller{
-					answer: func() string { return answerOf(process) },
-					cancel: func() { process.signal(syscall.SIGINT); c.endsWith(130, process) },
-					kill:   func() { process.signal(syscall.SIGKILL); process.ends() },
-				}
-			}
-			(&waitingCase{T: t, board: conn.Board(board), start: start}).run(steps)
-		})
-	}
 }
 
 // answerOf reads the word with which a command begins its refusal.

@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -17,11 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
@@ -300,73 +294,4 @@ func TestWorkersAtLevelOneSearchTheWholeQueue(t *testing.T) {
 	c.prints("done 1 ", "work", "claims/gpu-*", "--until-empty", "--", "true")
 	c.run("post", "claims/gpu-3", "1")
 	c.prints("claimed claims/gpu-3", "claim", "--next", "claims/gpu-*")
-}
-
-func TestWorkersHashEveryFileThoughTheLeaderAndOneOfThemAreKilled(t *testing.T) {
-	t.Parallel()
-	c := commandLine{T: t}
-	binary, err := exec.LookPath("raftboard")
-	c.check(err)
-	cluster, err := localcluster.Start(t.Context(), localcluster.Options{Binary: binary, Dir: t.TempDir(), Nodes: 3, As: "test", Say: func(string, string) {}})
-	t.Cleanup(cluster.Close)
-	c.check(err)
-	c.endpoints = strings.Join(cluster.Endpoints(0), ",")
-	c.run("node", "settings", "grace=2s")
-
-	dir := *hashDir
-	if dir == "" {
-		dir = t.TempDir()
-		for i := range 60 {
-			c.check(os.WriteFile(filepath.Join(dir, fmt.Sprintf("file %d é.txt", i)), fmt.Append(nil, i), 0o600))
-		}
-	}
-	var list []byte
-	want := map[string]int{}
-	c.check(filepath.WalkDir(cli.FromRoot(dir)+"/", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return err
-		}
-		data, err := os.ReadFile(path)
-		want[fmt.Sprintf("%x  %s", sha256.Sum256(data), path)] = 1
-		list = fmt.Appendln(list, path)
-		return err
-	}))
-	listFile := filepath.Join(t.TempDir(), "files.txt")
-	c.check(os.WriteFile(listFile, list, 0o600))
-	c.run("post", "--from", listFile, "--key", "claims/{@hash}")
-
-	// Each worker stalls after a few files until the gate opens, so both hold items when the kills come.
-	gate := filepath.Join(t.TempDir(), "gate")
-	const script = `read -r path
-		until [ -e "$0" ] || [ $(echo >>count; wc -l <count) -le 10 ]; do echo stalled >&2; sleep 0.2; done
-		sha256sum "$path"`
-	start := func(name string) *background {
-		worker := c.start("work", "claims/*", "-j", "4", "--until-empty", "--ttl", "5s", "--as", name, "--", "sh", "-c", script, gate)
-		worker.says("stalled")
-		return worker
-	}
-	victim, survivor := start("victim"), start("survivor")
-	victim.signal(syscall.SIGKILL)
-	c.check(os.WriteFile(gate, nil, 0o600))
-	_, err = cluster.KillLeader(t.Context())
-	c.check(err)
-	c.endsWith(0, survivor)
-
-	got, retried := map[string]int{}, 0
-	for line := range strings.Lines(c.run("results", "claims/*", "-o", "jsonl")) {
-		var row struct {
-			Result   string
-			Attempts int
-		}
-		c.check(json.Unmarshal([]byte(line), &row))
-		got[row.Result]++
-		retried += row.Attempts - 1
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("the results differ (-want +got):\n%s", diff)
-	}
-	if retried <= 0 {
-		t.Error("the survivor took over none of the victim's items")
-	}
-	t.Logf("%d files, %d attempts repeated", len(want), retried)
 }

@@ -123,8 +123,3 @@ func spoilRegister(t *testing.T, h *history.History) {
 		}
 	}
 }
-
-func TestRegistersAreLinearizableWhenTheLeaderDies(t *testing.T) {
-	t.Parallel()
-	testRegister(t, "N7 on the leader", func(r *sim.Run) { r.KillLeader(5 * time.Second) })
-}

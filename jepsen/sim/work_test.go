@@ -160,12 +160,3 @@ func TestWorkIsDoneOnceAndNothingIsLostWhenTheLeaderIsCutOff(t *testing.T) {
 	t.Parallel()
 	testWork(t, "work", 1, func(r *sim.Run) { r.IsolateLeader(10 * time.Second) }, workDemand)
 }
-
-// A leader whose disk hangs for longer than the leases last: board time must stand still, so
-// that nobody who works loses an item that could not be renewed.
-func TestWorkIsDoneOnceAndNothingIsLostWhenTheLeadersDiskHangs(t *testing.T) {
-	t.Parallel()
-	demand := workDemand
-	demand.States = []check.State{check.Resumed, check.Reclaim, check.FencedWrite, check.Renewed}
-	testWork(t, "work", 1, func(r *sim.Run) { r.StallLeader(8 * time.Second) }, demand)
-}

@@ -58,7 +58,7 @@ func Record() []report.Found {
 			When: "2026-11-30", How: "trials under netns", Commit: "115758c",
 			What:    "a follower far behind called itself ready while its snapshot was still on its way",
 			Fixed:   "After a start or a lost leader, a follower is ready only once it has passed a read barrier.",
-			Command: "go test ./transport -run TestT83AFollower",
+			Command: "go test -tags long ./transport -run TestT83AFollower",
 		},
 		{
 			When: "2026-11-30", How: "trials of storage", Commit: "115758c",

@@ -17,7 +17,7 @@ import (
 // The released tree has scripts for every command, and example programs that use its Go client while
 // members and the leader are killed. The overlay makes them start new nodes.
 func TestReleasedClientsWorkAgainstNewNodes(t *testing.T) {
-	testOldTree(t, "./cmd/raftboard", "-tags=long", "-run", "^(TestTranscripts|TestTheExamplesOfTheClientComeToTheRightResult)$")
+	testOldTree(t, "./cmd/raftboard", "-tags=long", "-run", "^(Test(Long)?Transcripts|TestTheExamplesOfTheClientComeToTheRightResult)$")
 }
 
 func (c *cluster) dial() *client.Client {
