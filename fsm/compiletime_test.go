@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// pathToBTree follows fields and elements, as the compiler does when another package uses the type.
+// pathToBTree follows fields and elements. The compiler also follows methods, but reflection hides the unexported ones.
 func pathToBTree(of reflect.Type, seen map[reflect.Type]bool) (path string, found bool) {
 	if seen[of] {
 		return "", false

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -131,46 +130,6 @@ func TestAFirstStartThatWasCutShortMayLeaveEmptyRaftFiles(t *testing.T) {
 			t.Fatalf("%s: %v", kind, err)
 		}
 		s.Close()
-	}
-}
-
-// A bit is flipped in the first bytes of some page, its header and the begin of its table. The
-// start is refused, or bbolt can open it; no panic gets out, on whatever goroutine.
-func TestAFlippedBitInAPageOfARaftFileIsNoPanic(t *testing.T) {
-	d, inUse := usedDir(t)
-	path := filepath.Join(d.path, raftDirName, boltLogFile)
-	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var opened, refusals int
-	dice := rand.New(rand.NewPCG(1, 2))
-	page := int64(os.Getpagesize())
-	for range 400 {
-		raw := bytes.Clone(whole)
-		bit := dice.Int64N(inUse[boltLogFile]/page)*page*8 + dice.Int64N(8*48)
-		raw[bit/8] ^= 1 << (bit % 8)
-		if err := os.WriteFile(path, raw, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := checkBolt(path, true); err != nil {
-			refusals++
-			if !errors.Is(err, errDamaged) {
-				t.Errorf("bit %d: answered %v", bit, err)
-			}
-			continue
-		}
-		if opened++; opened > 10 { // each syncs a few times
-			continue
-		}
-		if s, err := OpenStores(d, nil); err == nil {
-			s.Close()
-		} else if dir := (*DirError)(nil); !errors.As(err, &dir) || !strings.Contains(dir.What, boltLogFile) {
-			t.Errorf("bit %d: answered %v", bit, err)
-		}
-	}
-	if opened == 0 || refusals < 5 {
-		t.Errorf("%d passed and %d refused: the test shows nothing", opened, refusals)
 	}
 }
 

@@ -62,7 +62,7 @@ build() { go build -C "$old" -buildvcs=false -o "$1" ./cmd/raftboard; }
 
 record() {
   mkdir "$1"
-  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off -timeout 60m ./fsm -run '^TestCompatRecords' \
+  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off -tags long -timeout 60m ./fsm -run '^TestCompatRecords' \
     -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
 }
 

@@ -6,12 +6,14 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io/fs"
 	"math"
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -25,6 +27,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/deploy/localcluster"
 )
+
+var hashDir = flag.String("hash-dir", "", "the directory whose files the workers hash (default: 60 generated files)")
 
 // T-88: without a reachable node every verb says so, soon, with address and fix, and leaves nothing behind.
 func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
@@ -281,3 +285,64 @@ func TestWorkersHashEveryFileThoughTheLeaderAndOneOfThemAreKilled(t *testing.T) 
 }
 
 func TestLongTranscripts(t *testing.T) { runScripts(t, "testdata/script-long") }
+
+func TestAKilledWaiterHoldsNobodyUp(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	holder, named := c.run("loop", "open", "--ttl", "1h", "-o", "name"), c.run("loop", "open", "--ttl", "1h", "-o", "name")
+	c.run("post", "claims/d", "1")
+	c.run("claim", "claims/a", "claims/b", "claims/c", "claims/d", "--ttl", "1h", "--loop", holder)
+	wait := func(verb string, args ...string) *background {
+		return c.start(append([]string{verb, "--ttl", "1h", "--wait", "1m"}, args...)...)
+	}
+	killed := []*background{wait("claim", "claims/a"), wait("run", "--claim", "claims/a", "--", "true"), wait("claim", "claims/b", "--loop", named)}
+	suspended, healthy := wait("claim", "claims/a"), wait("claim", "claims/c", "claims/d")
+	c.awaitLine("claims/a", 3)
+	c.awaitLine("claims/b", 1)
+	c.awaitLine("claims/c", 1)
+	for _, process := range killed {
+		process.signal(syscall.SIGKILL)
+		process.ends()
+	}
+	suspended.signal(syscall.SIGSTOP)
+	for _, key := range []string{"claims/c", "claims/d", "claims/b"} {
+		c.run("release", key, "--gen", "1", "--loop", holder)
+	}
+	c.endsWith(0, healthy)
+
+	// The waiter under a long loop was granted generation 2, and never confirmed it.
+	c.prints("generation 3 ", "claim", "claims/b", "--wait", "1m")
+	c.awaitLine("claims/a", 0)
+	suspended.signal(syscall.SIGCONT)
+	c.awaitLine("claims/a", 1)
+	c.run("release", "claims/a", "--gen", "1", "--loop", holder)
+	c.endsWith(0, suspended)
+
+	// The confirmed grant is older than the one that lapsed. It lives on, in a long loop.
+	loop := c.run("get", "claims/d", "-o", "template={{.lease.loop}}")
+	c.run("complete", "claims/d", "--gen", "2", "--loop", loop)
+	status, _, err := c.board().LoopStatus(t.Context(), loop, client.ReadOptions{})
+	c.check(err)
+	if got := status.GetLoop().GetTtlMs(); got != (2 * time.Hour).Milliseconds() {
+		t.Errorf("the holder's loop has a ttl of %d ms", got)
+	}
+}
+
+func TestASignalToRunCostsTheItemNoAttempt(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // as above, for a test that runs under nohup
+	for i, script := range []string{
+		"kill -INT $PPID; exec sleep 120", "kill -TERM $PPID; exec sleep 120", "kill -HUP $PPID; exec sleep 120",
+		// A service manager signals every process, here the child first. run waits for the rest of the child's group, so it sees its own signal.
+		"(while kill -0 $$ 2>/dev/null; do sleep 0.1; done; kill -TERM $PPID; sleep 9) & kill -TERM $$",
+	} {
+		key := fmt.Sprint("claims/", i)
+		c.run("post", key, "1")
+		process := c.start("run", "--next", key, "--", "sh", "-c", script)
+		process.says("released " + key)
+		c.endsWith(130, process)
+		c.prints(`"attempts":0`, "get", key, "-o", "json")
+		c.prints("ended by released", "claim", key)
+	}
+}

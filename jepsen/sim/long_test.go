@@ -48,11 +48,6 @@ func TestEveryCheckerCondemnsARunThatWasSpoiled(t *testing.T) {
 	}
 }
 
-func TestRegistersAreLinearizableWhenTheLeaderDies(t *testing.T) {
-	t.Parallel()
-	testRegister(t, "N7 on the leader", func(r *sim.Run) { r.KillLeader(5 * time.Second) })
-}
-
 // A leader whose disk hangs for longer than the leases last: board time must stand still, so
 // that nobody who works loses an item that could not be renewed.
 func TestWorkIsDoneOnceAndNothingIsLostWhenTheLeadersDiskHangs(t *testing.T) {

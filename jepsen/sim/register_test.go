@@ -1,3 +1,5 @@
+//go:build long
+
 package sim_test
 
 import (
@@ -122,4 +124,9 @@ func spoilRegister(t *testing.T, h *history.History) {
 			t.Errorf("%s: R1 did not fire: %v", name, found)
 		}
 	}
+}
+
+func TestRegistersAreLinearizableWhenTheLeaderDies(t *testing.T) {
+	t.Parallel()
+	testRegister(t, "N7 on the leader", func(r *sim.Run) { r.KillLeader(5 * time.Second) })
 }

@@ -38,7 +38,8 @@ type operation struct {
 
 var (
 	operations []*operation
-	succeeded  sync.Map // the operations that have answered 200
+	succeeded  sync.Map                     // the operations that have answered 200
+	validators openapi3.JSONSchema2020Cache // without it, each call compiles its schemas again
 )
 
 // TestMain fails a run of all tests in which some route never succeeded.
@@ -200,6 +201,7 @@ func (r *reply) conforms(sent string) error {
 	op := operations[i]
 	options := &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc, IncludeResponseStatus: true,
 		ExcludeRequestBody: sent != "" && !json.Valid([]byte(sent)), ExcludeResponseBody: r.StatusCode == 200 && req.URL.Query().Has("raw")}
+	options.SchemaValidationOptions = []openapi3.SchemaValidationOption{openapi3.WithJSONSchema2020Cache(&validators)}
 	input := &openapi3filter.RequestValidationInput{Request: req, Route: &op.Route, PathParams: map[string]string{}, Options: options}
 	for i, value := range op.pattern.FindStringSubmatch(req.URL.EscapedPath()) {
 		input.PathParams[op.pattern.SubexpNames()[i]] = value

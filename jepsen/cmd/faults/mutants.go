@@ -219,7 +219,7 @@ func (f *mutantFlags) directed(ctx context.Context, m table.Mutant) (suite.Caugh
 
 // selfTest runs the tests of the checkers, which spoil histories as a broken harness would.
 func (f *mutantFlags) selfTest(ctx context.Context, m table.Mutant) (suite.Caught, error) {
-	return f.goTest(ctx, m, "-run", "Harness|Spoiled", "./jepsen/check", "./jepsen/sim")
+	return f.goTest(ctx, m, "-tags", "long", "-run", "Harness|Spoiled", "./jepsen/check", "./jepsen/sim")
 }
 
 // goTest counts a bug as caught when tests ran and passed.
