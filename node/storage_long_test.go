@@ -90,7 +90,7 @@ func TestAFlippedBitInAPageOfARaftFileIsNoPanic(t *testing.T) {
 			continue
 		}
 		if s, err := OpenStores(d, nil); err == nil {
-			s.Close()
+			_ = s.Close()
 		} else if dir := (*DirError)(nil); !errors.As(err, &dir) || !strings.Contains(dir.What, boltLogFile) {
 			t.Errorf("bit %d: answered %v", bit, err)
 		}
