@@ -34,6 +34,9 @@ type Status struct {
 	// SnapshotsSent is how often this node began to send a snapshot since its start. It goes on
 	// rising when a follower does not catch up.
 	SnapshotsSent uint64
+	// RoundTrips has the shortest recent round trip to the Raft port of each other member, by id, or -1 if the
+	// member does not answer there. A member that was not measured yet is missing.
+	RoundTrips map[string]time.Duration
 }
 
 // Contact is what a leader knows of another member.

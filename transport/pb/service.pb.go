@@ -8572,10 +8572,13 @@ type SessionResponse struct {
 	Answer isSessionResponse_Answer `protobuf_oneof:"answer"`
 	// Further answers; only to a client that said packs. One that names neither a leader nor a
 	// node has those of the last one that does.
-	More          []*SessionResponse `protobuf:"bytes,20,rep,name=more,proto3" json:"more,omitempty"`
-	Packs         bool               `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"` // id 0, to a first request that says so: requests may come as well
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	More  []*SessionResponse `protobuf:"bytes,20,rep,name=more,proto3" json:"more,omitempty"`
+	Packs bool               `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"` // id 0, to a first request that says so: requests may come as well
+	// id 0, only to a client that said packs: calls of this session wait for a slow link to the leader, which has
+	// carried so many more bytes.
+	ForwardedBytes uint64 `protobuf:"varint,22,opt,name=forwarded_bytes,json=forwardedBytes,proto3" json:"forwarded_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SessionResponse) Reset() {
@@ -8661,6 +8664,13 @@ func (x *SessionResponse) GetPacks() bool {
 		return x.Packs
 	}
 	return false
+}
+
+func (x *SessionResponse) GetForwardedBytes() uint64 {
+	if x != nil {
+		return x.ForwardedBytes
+	}
+	return 0
 }
 
 type isSessionResponse_Answer interface {
@@ -9798,21 +9808,22 @@ func (x *StatusRequest) GetLocal() bool {
 }
 
 type StatusResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	ClusterName   string                 `protobuf:"bytes,2,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Cluster       *pb.ClusterRecord      `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Nodes         []*NodeState           `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	Leader        *Leader                `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
-	NodeId        string                 `protobuf:"bytes,6,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	Health        string                 `protobuf:"bytes,7,opt,name=health,proto3" json:"health,omitempty"` // "healthy", "degraded", "no leader"
-	Warnings      []string               `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	Voters        uint32                 `protobuf:"varint,9,opt,name=voters,proto3" json:"voters,omitempty"`
-	CanLose       uint32                 `protobuf:"varint,10,opt,name=can_lose,json=canLose,proto3" json:"can_lose,omitempty"`
-	Boards        []*BoardRow            `protobuf:"bytes,11,rep,name=boards,proto3" json:"boards,omitempty"`
-	Memory        *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"` // unset below feature level 3
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId       string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterName     string                 `protobuf:"bytes,2,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Cluster         *pb.ClusterRecord      `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Nodes           []*NodeState           `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Leader          *Leader                `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
+	NodeId          string                 `protobuf:"bytes,6,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Health          string                 `protobuf:"bytes,7,opt,name=health,proto3" json:"health,omitempty"` // "healthy", "degraded", "no leader"
+	Warnings        []string               `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Voters          uint32                 `protobuf:"varint,9,opt,name=voters,proto3" json:"voters,omitempty"`
+	CanLose         uint32                 `protobuf:"varint,10,opt,name=can_lose,json=canLose,proto3" json:"can_lose,omitempty"`
+	Boards          []*BoardRow            `protobuf:"bytes,11,rep,name=boards,proto3" json:"boards,omitempty"`
+	Memory          *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"`                                           // unset below feature level 3
+	RecentElections uint32                 `protobuf:"varint,13,opt,name=recent_elections,json=recentElections,proto3" json:"recent_elections,omitempty"` // in the last hour
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -9927,6 +9938,13 @@ func (x *StatusResponse) GetMemory() *MemoryBudget {
 		return x.Memory
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetRecentElections() uint32 {
+	if x != nil {
+		return x.RecentElections
+	}
+	return 0
 }
 
 // MemoryBudget bounds the memory that all boards together take on each node.
@@ -10059,6 +10077,7 @@ type NodeState struct {
 	MemoryBytes        uint64                 `protobuf:"varint,31,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`                     // what its process may use; 0: not known
 	Backups            *BackupState           `protobuf:"bytes,32,opt,name=backups,proto3" json:"backups,omitempty"`                                                 // unset: it takes no scheduled backups
 	CertificateWarning string                 `protobuf:"bytes,33,opt,name=certificate_warning,json=certificateWarning,proto3" json:"certificate_warning,omitempty"` // why its certificate needs an operator; "": it does not
+	RoundTrips         []*RoundTrip           `protobuf:"bytes,34,rep,name=round_trips,json=roundTrips,proto3" json:"round_trips,omitempty"`                         // to the other members; empty from a node that does not measure them
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -10338,6 +10357,74 @@ func (x *NodeState) GetCertificateWarning() string {
 	return ""
 }
 
+func (x *NodeState) GetRoundTrips() []*RoundTrip {
+	if x != nil {
+		return x.RoundTrips
+	}
+	return nil
+}
+
+// RoundTrip is what one node measures of its link to the Raft port of another.
+type RoundTrip struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Ms            float64                `protobuf:"fixed64,2,opt,name=ms,proto3" json:"ms,omitempty"` // the shortest of the recent ones; 0 if unreachable
+	Unreachable   bool                   `protobuf:"varint,3,opt,name=unreachable,proto3" json:"unreachable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoundTrip) Reset() {
+	*x = RoundTrip{}
+	mi := &file_transport_pb_service_proto_msgTypes[114]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoundTrip) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoundTrip) ProtoMessage() {}
+
+func (x *RoundTrip) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[114]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
+func (*RoundTrip) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+}
+
+func (x *RoundTrip) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *RoundTrip) GetMs() float64 {
+	if x != nil {
+		return x.Ms
+	}
+	return 0
+}
+
+func (x *RoundTrip) GetUnreachable() bool {
+	if x != nil {
+		return x.Unreachable
+	}
+	return false
+}
+
 // BackupState describes the scheduled backups of one node.
 type BackupState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10355,7 +10442,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10367,7 +10454,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10380,7 +10467,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -10447,7 +10534,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10459,7 +10546,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10472,7 +10559,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 type NodesResponse struct {
@@ -10484,7 +10571,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10496,7 +10583,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10509,7 +10596,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -10528,7 +10615,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10540,7 +10627,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10553,7 +10640,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AddRequest) GetName() string {
@@ -10572,7 +10659,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10584,7 +10671,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10597,7 +10684,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -10616,7 +10703,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10628,7 +10715,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10641,7 +10728,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -10660,7 +10747,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10672,7 +10759,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10685,7 +10772,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -10704,7 +10791,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10716,7 +10803,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10729,7 +10816,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -10748,7 +10835,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10760,7 +10847,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10773,7 +10860,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -10792,7 +10879,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10804,7 +10891,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10817,7 +10904,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -10836,7 +10923,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10848,7 +10935,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10861,7 +10948,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -10880,7 +10967,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10892,7 +10979,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10905,7 +10992,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -10924,7 +11011,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10936,7 +11023,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10949,7 +11036,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -10970,7 +11057,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10982,7 +11069,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10995,7 +11082,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -11030,7 +11117,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11042,7 +11129,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11055,7 +11142,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -11088,7 +11175,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11100,7 +11187,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11113,7 +11200,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -11134,7 +11221,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11146,7 +11233,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11159,7 +11246,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -11191,7 +11278,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11203,7 +11290,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11216,7 +11303,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 type MembersResponse struct {
@@ -11237,7 +11324,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11249,7 +11336,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11262,7 +11349,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -11346,7 +11433,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11358,7 +11445,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11371,7 +11458,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -11408,7 +11495,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11420,7 +11507,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11433,7 +11520,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -11488,7 +11575,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11500,7 +11587,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11513,7 +11600,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -11590,7 +11677,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11602,7 +11689,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11615,7 +11702,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -11650,7 +11737,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11662,7 +11749,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11675,7 +11762,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -11711,7 +11798,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11723,7 +11810,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11736,7 +11823,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -11778,7 +11865,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11790,7 +11877,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11803,7 +11890,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -11843,7 +11930,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11855,7 +11942,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11868,7 +11955,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -11926,7 +12013,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11938,7 +12025,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11951,7 +12038,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -11998,7 +12085,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12010,7 +12097,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12023,7 +12110,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -12043,7 +12130,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12055,7 +12142,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12068,7 +12155,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -12094,7 +12181,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12106,7 +12193,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12119,7 +12206,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -12139,7 +12226,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12151,7 +12238,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12164,7 +12251,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -12190,7 +12277,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12202,7 +12289,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12215,7 +12302,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -12236,7 +12323,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12248,7 +12335,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12261,7 +12348,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -12293,7 +12380,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12305,7 +12392,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12318,7 +12405,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 type NodeStatusResponse struct {
@@ -12330,7 +12417,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12342,7 +12429,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12355,7 +12442,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13071,7 +13158,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04more\x18\x14 \x03(\v2\x1c.raftboard.v1.SessionRequestR\x04more\x12\x14\n" +
 	"\x05packs\x18\x15 \x01(\bR\x05packsB\x06\n" +
 	"\x04call\"\b\n" +
-	"\x06Cancel\"\x92\x02\n" +
+	"\x06Cancel\"\xbb\x02\n" +
 	"\x0fSessionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\aapplied\x18\n" +
@@ -13079,7 +13166,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04read\x18\v \x01(\v2\x1a.raftboard.v1.ReadResponseH\x00R\x04read\x121\n" +
 	"\agoodbye\x18\f \x01(\v2\x15.raftboard.v1.GoodbyeH\x00R\agoodbye\x121\n" +
 	"\x04more\x18\x14 \x03(\v2\x1d.raftboard.v1.SessionResponseR\x04more\x12\x14\n" +
-	"\x05packs\x18\x15 \x01(\bR\x05packsB\b\n" +
+	"\x05packs\x18\x15 \x01(\bR\x05packs\x12'\n" +
+	"\x0fforwarded_bytes\x18\x16 \x01(\x04R\x0eforwardedBytesB\b\n" +
 	"\x06answer\"O\n" +
 	"\aGoodbye\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12,\n" +
@@ -13151,7 +13239,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tExportEnd\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05local\x18\x01 \x01(\bR\x05local\"\xd0\x03\n" +
+	"\x05local\x18\x01 \x01(\bR\x05local\"\xfb\x03\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -13166,7 +13254,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\bcan_lose\x18\n" +
 	" \x01(\rR\acanLose\x12.\n" +
 	"\x06boards\x18\v \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x122\n" +
-	"\x06memory\x18\f \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\"\x81\x02\n" +
+	"\x06memory\x18\f \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\x12)\n" +
+	"\x10recent_elections\x18\r \x01(\rR\x0frecentElections\"\x81\x02\n" +
 	"\fMemoryBudget\x12!\n" +
 	"\fbudget_bytes\x18\x01 \x01(\x04R\vbudgetBytes\x12\x1d\n" +
 	"\n" +
@@ -13176,7 +13265,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
-	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xd9\b\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\x93\t\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13214,7 +13303,13 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0eclock_ahead_ms\x18) \x01(\x03R\fclockAheadMs\x12!\n" +
 	"\fmemory_bytes\x18\x1f \x01(\x04R\vmemoryBytes\x123\n" +
 	"\abackups\x18  \x01(\v2\x19.raftboard.v1.BackupStateR\abackups\x12/\n" +
-	"\x13certificate_warning\x18! \x01(\tR\x12certificateWarning\"\xf4\x01\n" +
+	"\x13certificate_warning\x18! \x01(\tR\x12certificateWarning\x128\n" +
+	"\vround_trips\x18\" \x03(\v2\x17.raftboard.v1.RoundTripR\n" +
+	"roundTrips\"V\n" +
+	"\tRoundTrip\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x0e\n" +
+	"\x02ms\x18\x02 \x01(\x01R\x02ms\x12 \n" +
+	"\vunreachable\x18\x03 \x01(\bR\vunreachable\"\xf4\x01\n" +
 	"\vBackupState\x12\x19\n" +
 	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x12\n" +
 	"\x04keep\x18\x02 \x01(\rR\x04keep\x12\x1c\n" +
@@ -13410,7 +13505,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 150)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -13528,107 +13623,108 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*StatusResponse)(nil),     // 113: raftboard.v1.StatusResponse
 	(*MemoryBudget)(nil),       // 114: raftboard.v1.MemoryBudget
 	(*NodeState)(nil),          // 115: raftboard.v1.NodeState
-	(*BackupState)(nil),        // 116: raftboard.v1.BackupState
-	(*NodesRequest)(nil),       // 117: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 118: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 119: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 120: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 121: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 122: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 123: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 124: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 125: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 126: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 127: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 128: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 129: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 130: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 131: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 132: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 133: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 134: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 135: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 136: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 137: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 138: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 139: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 140: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 141: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 142: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 143: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 144: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 145: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 146: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 147: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 148: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 149: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 150: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 151: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 152: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 153: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 154: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 155: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 156: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 157: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 158: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 159: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 160: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 161: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 162: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 163: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 164: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),         // 165: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),          // 166: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),         // 167: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),           // 168: raftboard.v1.WhoQuery
-	(pb.LeaseState)(0),         // 169: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 170: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 171: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 172: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 173: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),         // 174: raftboard.board.v1.ItemStatus
-	(*pb.Execution)(nil),       // 175: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 176: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 177: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 178: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 179: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 180: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 181: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 182: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 183: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 184: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 185: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 186: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),        // 187: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),         // 188: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),        // 189: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),          // 190: raftboard.v1.WhoAnswer
-	(*pb.Entry)(nil),           // 191: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 192: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 193: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 194: raftboard.board.v1.Mark
-	(*pb.Event)(nil),           // 195: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 196: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 197: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 198: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 199: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 200: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 201: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 202: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 203: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 204: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 205: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 206: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 207: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 208: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 209: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 210: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 211: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 212: raftboard.board.v1.Actor
+	(*RoundTrip)(nil),          // 116: raftboard.v1.RoundTrip
+	(*BackupState)(nil),        // 117: raftboard.v1.BackupState
+	(*NodesRequest)(nil),       // 118: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 119: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 120: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 121: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 122: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 123: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 124: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 125: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 126: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 127: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 128: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 129: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 130: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 131: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 132: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 133: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 134: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 135: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 136: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 137: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 138: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 139: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 140: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 141: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 142: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 143: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 144: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 145: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 146: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 147: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 148: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 149: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 150: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 151: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 152: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 153: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 154: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 155: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 156: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 157: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 158: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 159: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 160: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 161: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 162: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 163: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 164: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 165: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),         // 166: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),          // 167: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),         // 168: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),           // 169: raftboard.v1.WhoQuery
+	(pb.LeaseState)(0),         // 170: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 171: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 172: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 173: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 174: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),         // 175: raftboard.board.v1.ItemStatus
+	(*pb.Execution)(nil),       // 176: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 177: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 178: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 179: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 180: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 181: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 182: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 183: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 184: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 185: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 186: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 187: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),        // 188: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),         // 189: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),        // 190: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),          // 191: raftboard.v1.WhoAnswer
+	(*pb.Entry)(nil),           // 192: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 193: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 194: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 195: raftboard.board.v1.Mark
+	(*pb.Event)(nil),           // 196: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 197: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 198: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 199: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 200: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 201: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 202: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 203: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 204: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 205: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 206: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 207: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 208: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 209: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 210: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 211: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 212: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 213: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	152, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	153, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	153, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	154, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -13656,18 +13752,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	53,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	57,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	55,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	154, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	155, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	156, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	157, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	158, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	159, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	160, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	161, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	162, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	163, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	155, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	156, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	157, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	158, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	159, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	160, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	161, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	162, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	163, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	164, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	39,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	164, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	165, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	13,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	16,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	20,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -13675,16 +13771,16 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	22,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	23,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	24,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	165, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	166, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	167, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	168, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	169, // 52: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	170, // 53: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	166, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	167, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	168, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	169, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	170, // 52: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	171, // 53: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	15,  // 54: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	171, // 55: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	172, // 56: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	173, // 57: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	172, // 55: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	173, // 56: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	174, // 57: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
 	26,  // 58: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	65,  // 59: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
 	27,  // 60: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
@@ -13694,16 +13790,16 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	29,  // 64: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
 	31,  // 65: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
 	32,  // 66: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	174, // 67: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	172, // 68: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	175, // 67: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	173, // 68: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	34,  // 69: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
 	27,  // 70: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
 	36,  // 71: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
 	38,  // 72: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	175, // 73: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	153, // 74: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	176, // 73: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	154, // 74: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	2,   // 75: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	173, // 76: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	174, // 76: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	59,  // 77: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	60,  // 78: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	62,  // 79: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
@@ -13729,18 +13825,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	86,  // 99: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
 	88,  // 100: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	56,  // 101: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	176, // 102: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	177, // 103: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	178, // 104: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	179, // 105: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	180, // 106: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	181, // 107: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	182, // 108: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	183, // 109: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	184, // 110: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	185, // 111: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	177, // 102: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	178, // 103: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	179, // 104: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	180, // 105: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	181, // 106: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	182, // 107: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	183, // 108: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	184, // 109: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	185, // 110: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	186, // 111: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	40,  // 112: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	186, // 113: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	187, // 113: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
 	14,  // 114: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
 	17,  // 115: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
 	28,  // 116: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
@@ -13748,67 +13844,67 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	33,  // 118: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
 	35,  // 119: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
 	37,  // 120: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	187, // 121: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	188, // 122: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	189, // 123: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	190, // 124: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	191, // 125: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	192, // 126: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	193, // 127: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	194, // 128: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	191, // 129: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	194, // 130: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	188, // 121: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	189, // 122: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	190, // 123: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	191, // 124: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	192, // 125: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	193, // 126: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	194, // 127: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	195, // 128: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	192, // 129: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	195, // 130: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	61,  // 131: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	191, // 132: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	192, // 133: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	194, // 134: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	192, // 132: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	193, // 133: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	195, // 134: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	65,  // 135: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	192, // 136: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	174, // 137: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	172, // 138: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	192, // 139: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	193, // 136: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	175, // 137: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	173, // 138: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	193, // 139: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
 	15,  // 140: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
 	69,  // 141: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
 	68,  // 142: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	174, // 143: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	195, // 144: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	196, // 145: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	172, // 146: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	197, // 147: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	175, // 143: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	196, // 144: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	197, // 145: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	173, // 146: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	198, // 147: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
 	73,  // 148: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	198, // 149: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	172, // 150: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	195, // 151: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	199, // 152: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	199, // 149: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	173, // 150: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	196, // 151: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	200, // 152: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
 	75,  // 153: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
 	74,  // 154: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	200, // 155: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	193, // 156: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	201, // 157: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	201, // 155: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	194, // 156: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	202, // 157: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
 	1,   // 158: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	191, // 159: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	191, // 160: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	192, // 159: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	192, // 160: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
 	76,  // 161: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
 	79,  // 162: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	202, // 163: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	194, // 164: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	191, // 165: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	194, // 166: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	203, // 163: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	195, // 164: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	192, // 165: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	195, // 166: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
 	83,  // 167: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
 	92,  // 168: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	191, // 169: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	203, // 170: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	204, // 171: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	205, // 172: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	206, // 173: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	192, // 169: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	204, // 170: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	205, // 171: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	206, // 172: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	207, // 173: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
 	84,  // 174: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	207, // 175: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	208, // 175: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
 	92,  // 176: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
 	91,  // 177: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	200, // 178: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	208, // 179: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	209, // 180: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	192, // 181: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	201, // 178: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	209, // 179: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	210, // 180: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	193, // 181: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
 	3,   // 182: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
 	5,   // 183: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
 	95,  // 184: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
@@ -13818,104 +13914,105 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	97,  // 188: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
 	96,  // 189: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
 	2,   // 190: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	170, // 191: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	171, // 191: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
 	102, // 192: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	191, // 193: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	192, // 193: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
 	103, // 194: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
 	104, // 195: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
 	106, // 196: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	153, // 197: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	154, // 197: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
 	98,  // 198: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
 	99,  // 199: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
 	105, // 200: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	195, // 201: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	191, // 202: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	196, // 201: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	192, // 202: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
 	109, // 203: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
 	110, // 204: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
 	111, // 205: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	210, // 206: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	202, // 207: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	211, // 206: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	203, // 207: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
 	115, // 208: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
 	2,   // 209: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
 	79,  // 210: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
 	114, // 211: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	116, // 212: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	115, // 213: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 214: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 215: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 216: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	211, // 217: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	212, // 218: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	211, // 219: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	135, // 220: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	211, // 221: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 222: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	211, // 223: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	135, // 224: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	211, // 225: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	211, // 226: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	135, // 227: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	211, // 228: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	152, // 229: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	142, // 230: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	153, // 231: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 232: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	143, // 233: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	153, // 234: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 235: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 236: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 237: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 238: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 239: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 240: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 241: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 242: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	117, // 243: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	119, // 244: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	121, // 245: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	123, // 246: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	125, // 247: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	127, // 248: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	129, // 249: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	131, // 250: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	133, // 251: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	136, // 252: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	138, // 253: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	140, // 254: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	142, // 255: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	144, // 256: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	146, // 257: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	150, // 258: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	148, // 259: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 260: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 261: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 262: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 263: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 264: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 265: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 266: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	118, // 267: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	120, // 268: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	122, // 269: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	124, // 270: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	126, // 271: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	128, // 272: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	130, // 273: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	132, // 274: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	134, // 275: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	137, // 276: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	139, // 277: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	141, // 278: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	143, // 279: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	145, // 280: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	147, // 281: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	151, // 282: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	149, // 283: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	260, // [260:284] is the sub-list for method output_type
-	236, // [236:260] is the sub-list for method input_type
-	236, // [236:236] is the sub-list for extension type_name
-	236, // [236:236] is the sub-list for extension extendee
-	0,   // [0:236] is the sub-list for field type_name
+	117, // 212: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	116, // 213: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	115, // 214: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 215: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 216: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 217: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	212, // 218: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	213, // 219: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	212, // 220: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 221: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	212, // 222: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 223: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	212, // 224: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	136, // 225: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	212, // 226: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	212, // 227: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 228: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	212, // 229: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	153, // 230: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	143, // 231: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	154, // 232: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 233: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	144, // 234: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	154, // 235: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 236: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 237: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 238: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 239: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 240: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 241: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 242: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 243: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	118, // 244: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	120, // 245: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	122, // 246: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	124, // 247: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	126, // 248: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	128, // 249: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	130, // 250: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	132, // 251: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	134, // 252: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	137, // 253: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	139, // 254: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	141, // 255: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	143, // 256: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	145, // 257: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	147, // 258: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	151, // 259: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	149, // 260: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 261: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 262: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 263: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 264: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 265: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 266: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 267: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	119, // 268: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	121, // 269: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	123, // 270: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	125, // 271: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	127, // 272: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	129, // 273: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	131, // 274: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	133, // 275: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	135, // 276: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	138, // 277: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	140, // 278: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	142, // 279: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	144, // 280: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	146, // 281: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	148, // 282: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	152, // 283: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	150, // 284: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	261, // [261:285] is the sub-list for method output_type
+	237, // [237:261] is the sub-list for method input_type
+	237, // [237:237] is the sub-list for extension type_name
+	237, // [237:237] is the sub-list for extension extendee
+	0,   // [0:237] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -14056,14 +14153,14 @@ func file_transport_pb_service_proto_init() {
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[127].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[128].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   150,
+			NumMessages:   151,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
