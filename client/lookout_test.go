@@ -30,11 +30,11 @@ func TestAWriteOutlastsASilentLeaderByLittle(t *testing.T) {
 		forwarded       bool // the caller talks to one follower, as over HTTP
 		median, longest time.Duration
 	}{
-		"it stops":                 {median: 450 * ms, longest: 700 * ms},
-		"it is cut off":            {isolated: true, median: 450 * ms, longest: 700 * ms},
-		"a follower forwards":      {forwarded: true, median: 450 * ms, longest: 700 * ms},
-		"two of five stop":         {options: clustertest.Options{Nodes: 5}, withFollower: true, median: 650 * ms, longest: 3000 * ms},
-		"a round trip takes 50 ms": {options: clustertest.Options{Hop: 25 * ms}, median: 1000 * ms, longest: 3000 * ms},
+		"it stops":                 {median: 600 * ms, longest: 800 * ms},
+		"it is cut off":            {isolated: true, median: 600 * ms, longest: 800 * ms},
+		"a follower forwards":      {forwarded: true, median: 600 * ms, longest: 800 * ms},
+		"two of five stop":         {options: clustertest.Options{Nodes: 5}, withFollower: true, median: 800 * ms, longest: 3000 * ms},
+		"a round trip takes 50 ms": {options: clustertest.Options{Hop: 25 * ms}, median: 1200 * ms, longest: 3000 * ms},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -72,6 +72,7 @@ func TestAWriteOutlastsASilentLeaderByLittle(t *testing.T) {
 					if _, next := cluster.Running(cluster.Leader(silent...)).Node().Leader(); next != term+1 && test.longest < time.Second {
 						t.Errorf("round %d: the term went from %d to %d", round, term, next)
 					}
+					time.Sleep(2 * time.Second) // after a mere pause, the followers would wait longer the next time
 					for _, i := range silent {
 						if test.isolated {
 							cluster.Rejoin(i)

@@ -61,7 +61,7 @@ type overheard struct {
 }
 
 func (o overheard) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if len(req.Entries) > 0 || req.PrevLogTerm != req.Term || req.PrevLogEntry != req.LeaderCommitIndex { // raft's own
+	if req.Term == 0 || len(req.Entries) > 0 || req.PrevLogTerm != req.Term || req.PrevLogEntry != req.LeaderCommitIndex { // a ping, or raft's own
 		return o.Transport.AppendEntries(id, to, req, resp)
 	}
 	o.a.add(id, 1)

@@ -60,7 +60,10 @@ func (n *Node) Rounds() uint64 { return n.fence.count.Load() }
 func (n *Node) Log(index uint64, l *raft.Log) error { return n.stores.Log.GetLog(index, l) }
 
 // LetTransfersHang takes the bound off TimeoutNow, so that a test can keep raft's transfer flag set.
-func (n *Node) LetTransfersHang() { n.transport.offerWait = 0 }
+func (n *Node) LetTransfersHang() { n.transport.offerWait = nil }
 
 // ErrorOrAbandoned is a constant: errorOrAbandoned for the tests.
 var ErrorOrAbandoned = errorOrAbandoned
+
+// SafeTimeout is what raft gets for a timeout that was not given.
+const SafeTimeout = safeTimeout

@@ -21,6 +21,10 @@ import (
 // and two majorities share a member. An answer to something sent earlier proves nothing, however
 // late it arrives; this is why raft's VerifyLeader decides nothing here (RAFT P2).
 //
+// Rounds may overlap. Nothing above refers to another round: each has its own number and index, and takes both after
+// its last read has arrived. So an answer may pass several rounds, but only those that began before its request was
+// numbered, and a read never joins a round that is out (rounds.go). Round trips decide only when a round begins.
+//
 // The index covers every acknowledged write: those of this term were answered by this node after
 // its commit index had passed them, and earlier ones are in its log before its Lead, which is
 // applied (readyTerm).
@@ -49,6 +53,9 @@ func (n *Node) fenceRound() (index uint64, err error) {
 		return 0, &NotDone{Why: "this node has stopped: " + err.Error(), Cause: err}
 	}
 	began := n.transport.order.number() // every read of the round arrived before
+	if planted.Bug("M61") {             // the bug: a round that overlaps another takes over its number
+		began = n.transport.order.sharedNumber(began)
+	}
 	term, ready := n.readyTerm()
 	if !ready {
 		if planted.Bug("M4") && n.raft.State() == raft.Leader { // elected is good enough
@@ -84,15 +91,15 @@ func (n *Node) awaitMajority(term, after uint64) error {
 	if missing <= 0 {
 		return nil // alone
 	}
-	n.transport.order.await(after)
-	defer n.transport.order.await(noRound)
+	n.transport.order.rounds.Add(1)
+	defer n.transport.order.rounds.Add(-1)
 	for _, v := range voters {
 		n.transport.probe(v, term)
 	}
 	patience := time.NewTimer(fenceMost)
 	defer patience.Stop()
 	for {
-		changed := n.LeaderChanged()
+		changed, answered := n.LeaderChanged(), n.transport.order.nextAnswer()
 		if n.transport.acknowledged(voters, term, after) >= missing {
 			return nil
 		}
@@ -100,7 +107,7 @@ func (n *Node) awaitMajority(term, after uint64) error {
 			return n.notLeading()
 		}
 		select {
-		case <-n.transport.order.raised:
+		case <-answered:
 		case <-changed:
 		case <-patience.C:
 			return &NotDone{Why: "no majority of the voters answered the read fence in time",
@@ -155,10 +162,8 @@ func (n *Node) askLeader() (index uint64, err error) {
 	if err := n.Failure(); err != nil {
 		return 0, &NotDone{Why: "this node has stopped: " + err.Error(), Cause: err}
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, fenceMost)
+	ctx, cancel := context.WithTimeout(n.whileLed(), fenceMost) // a leader that is one no more may never answer
 	defer cancel()
-	n.whileLed(cancel) // a leader that is one no more may never answer
-	defer n.whileLed(nil)
 	id, _ := n.Leader()
 	if id == "" || id == n.cfg.ID || n.cfg.Peers == nil {
 		return 0, n.notLeading()

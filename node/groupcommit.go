@@ -10,6 +10,9 @@ import "time"
 // While no entry is on its way, commands wait for as many as there were of late; beside another entry they
 // wait for that one. Both are bounded by a part of the time that an entry takes. Where entries had one
 // command each of late, none waits.
+//
+// Waiting saves none of the time that an entry spends on a long link. There, commands wait only for a part of what disks
+// and processors add to the round trip, or for as long as spreads the entries over it.
 type groupCommit struct {
 	recent    int         // commands in the entries of late
 	since     time.Time   // when those that wait were seen first; zero: none are
@@ -18,17 +21,20 @@ type groupCommit struct {
 }
 
 const (
-	groupMost     = 2 * time.Millisecond  // that commands wait while no entry is on its way
-	pipelinedMost = 50 * time.Millisecond // and while one is, which may hang in a disk
+	groupMost      = 2 * time.Millisecond  // that commands wait while no entry is on its way
+	pipelinedMost  = 50 * time.Millisecond // and while one is, which may hang in a disk
+	entriesPerTrip = 24
 )
 
 // waits tells whether so many commands should wait for more; over fires when they no longer should.
-func (g *groupCommit) waits(commands int, pipelined bool, round time.Duration) bool {
+func (g *groupCommit) waits(commands int, pipelined bool, round, trip time.Duration) bool {
 	if g.recent <= 1 || !pipelined && commands >= g.recent {
 		return false
 	}
 	most := min(round/4, groupMost)
-	if pipelined {
+	if more := moreInFlight(trip); pipelined && more > 0 {
+		most = min(max((round-trip)/2, trip/time.Duration(min(more, entriesPerTrip))), pipelinedMost)
+	} else if pipelined {
 		most = min(round/2, pipelinedMost)
 	}
 	now := time.Now()

@@ -74,7 +74,7 @@ func (n *Node) successor(ctx context.Context, voters []raft.Server, mustBeReady 
 	if planted.Bug("M44") && len(voters) > 0 { // the bug: dead or alive
 		return voters[0], true
 	}
-	ctx, cancel := context.WithTimeout(ctx, rollCallWait)
+	ctx, cancel := context.WithTimeout(ctx, rollCallWait+coldCall*n.transport.trips.farthestVoter())
 	defer cancel()
 	type answer struct {
 		voter           raft.Server
@@ -124,10 +124,15 @@ func (n *Node) awaitOtherLeader(ctx context.Context) error {
 	return nil
 }
 
+// offerWait is how long a voter may take to answer an offer.
+func (n *Node) offerWait() time.Duration {
+	return max(n.given.Election, n.patience(), min(leastPatience, n.cfg.Timing.Election))
+}
+
 // TimeoutNow tells a peer to stand for election, and gives up when raft has given up the transfer.
 // Raft refuses writes until this call returns, which takes rpcTimeout if the peer hangs.
 func (g *guardedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	if g.offerWait == 0 || planted.Bug("M44") {
+	if g.offerWait == nil || planted.Bug("M44") {
 		return g.Transport.TimeoutNow(id, to, req, resp)
 	}
 	var answer raft.TimeoutNowResponse // the call may outlive resp
@@ -137,7 +142,7 @@ func (g *guardedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, r
 	case err := <-done:
 		*resp = answer
 		return err
-	case <-time.After(g.offerWait):
+	case <-time.After(g.offerWait()):
 		return errors.New("the node did not answer within an election timeout")
 	}
 }

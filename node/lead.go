@@ -172,17 +172,15 @@ func (n *Node) noticeLeader() {
 	n.seen.id, n.seen.term, n.seen.ready = id, term, ready
 	close(n.seen.changed)
 	n.seen.changed = make(chan struct{})
-	if n.seen.ask != nil {
-		n.seen.ask()
-	}
+	n.seen.endAsking()
+	n.seen.asking, n.seen.endAsking = context.WithCancel(n.ctx)
 }
 
-// whileLed says how to end the question that is out to the leader when there is another one; nil
-// for none.
-func (n *Node) whileLed(end context.CancelFunc) {
+// whileLed returns a context that ends when this node hears of another leader.
+func (n *Node) whileLed() context.Context {
 	n.seen.mu.Lock()
 	defer n.seen.mu.Unlock()
-	n.seen.ask = end
+	return n.seen.asking
 }
 
 // checkMembership stops a node that was removed from the cluster (RAFT P23).

@@ -80,7 +80,7 @@ func (g *historyGuard) intercept(rpc *raft.RPC) bool {
 // hear notes a sign of a leader.
 func (g *historyGuard) hear() {
 	now := g.n.clock.source.Mono()
-	if now-time.Duration(g.heard.Swap(int64(now))) > silentHeartbeats*g.n.cfg.Timing.Heartbeat {
+	if now-time.Duration(g.heard.Swap(int64(now))) > silentHeartbeats*g.n.nearPatience() {
 		g.compared = false
 	}
 }
@@ -98,7 +98,7 @@ func (g *historyGuard) refuse(mark *commitMark, leader []byte, conflict string) 
 	cause := n.lostWrites(mark, "the leader, node "+n.nameOf(string(leader))+",", conflict)
 	n.loops.Go(func() {
 		select {
-		case <-time.After(n.cfg.Timing.Heartbeat):
+		case <-time.After(n.patience()):
 			n.fail(cause)
 		case <-n.stop:
 		}

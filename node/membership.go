@@ -285,13 +285,20 @@ func (n *Node) alive(id raft.ServerID) bool {
 		return true
 	}
 	c, ok := n.transport.contact(id)
-	return ok && n.clock.source.Mono()-c.at <= contactFresh*n.cfg.Timing.Heartbeat
+	return ok && n.clock.source.Mono()-c.at <= contactFresh*n.patience()
+}
+
+// hearsMajority tells whether this leader and the voters that are alive make a majority.
+func (n *Node) hearsMajority() bool {
+	voters, needed := n.otherVoters()
+	return len(slices.DeleteFunc(voters, func(s raft.Server) bool { return !n.alive(s.ID) })) >= needed
 }
 
 // caughtUp tells whether a peer's log reaches this leader's.
 func (n *Node) caughtUp(id raft.ServerID) bool {
 	c, ok := n.transport.contact(id)
-	return ok && n.alive(id) && c.lastLog+caughtUpEntries >= n.raft.LastIndex()
+	underWay := uint64(2 * n.transport.trips.to(id).Milliseconds()) // a busy leader writes up to two entries in a millisecond
+	return ok && n.alive(id) && c.lastLog+caughtUpEntries+underWay >= n.raft.LastIndex()
 }
 
 // mayLose refuses what would leave fewer live voters than a majority.
@@ -304,6 +311,9 @@ func (n *Node) mayLose(ctx context.Context, rec *boardpb.Node, id raft.ServerID,
 	peers = slices.DeleteFunc(peers, func(s raft.Server) bool { return s.ID == id })
 	spare := (voters - 1) / 2
 	silent := n.silentAmong(ctx, peers, len(peers)-spare)
+	if len(silent) > spare && !n.hearsMajority() { // its lease is about to end, and the advice is another then
+		n.poll(ctx, func() bool { return !n.IsLeader() || n.hearsMajority() })
+	}
 	if err := n.mayPropose(); err != nil || len(silent) <= spare {
 		return err
 	}

@@ -106,3 +106,14 @@ func TestM26AFenceThatCountsAnswersByReceiptPassesOnADeposedLeaderWhichIsH1(t *t
 		t.Errorf("stale in %d of %d runs, expected at least half", n, verifyRuns)
 	}
 }
+
+func TestM61RoundsThatShareANumberPassOnADeposedLeaderWhichIsH1(t *testing.T) {
+	defer planted.Reset()
+	planted.Set(planted.Setting{Bugs: []string{"M61"}})
+	for range verifyRuns {
+		if laterRoundPasses(t) {
+			return
+		}
+	}
+	t.Errorf("stale in none of %d runs", verifyRuns)
+}

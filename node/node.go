@@ -20,19 +20,6 @@ import (
 	"raftboard/node/internal/raftlog"
 )
 
-// Timing are raft's timeouts: equal on all nodes of a cluster (RAFT P34).
-type Timing struct {
-	Heartbeat, Election, Lease time.Duration
-	Commit                     time.Duration // how soon raft tells of a commit that was not announced (announce.go)
-}
-
-// DefaultTiming suits disks whose slowest syncs stay under 100 ms. It is twice what held without an
-// election for ten minutes while three nodes and their load had both cores of a machine busy:
-// raftboard bench --callers 256 --duration 10m --node-flag=--heartbeat-timeout=250ms, and so on.
-func DefaultTiming() Timing {
-	return Timing{Heartbeat: 500 * time.Millisecond, Election: 500 * time.Millisecond, Lease: 250 * time.Millisecond, Commit: 50 * time.Millisecond}
-}
-
 // Peers is what one node asks of another.
 type Peers interface {
 	// Fence asks the leader for an index that covers every acknowledged write.
@@ -106,6 +93,7 @@ const (
 // Node is one member of the cluster, from Open to Close.
 type Node struct {
 	cfg       Config
+	given     Timing // cfg.Timing before the defaults were chosen
 	log       hclog.Logger
 	raft      *raft.Raft
 	fsm       *fsm.FSM
@@ -150,12 +138,13 @@ type Node struct {
 	futures inflight       // goroutines that wait for raft
 
 	seen struct {
-		mu      sync.Mutex
-		id      string
-		term    uint64
-		ready   bool // this node leads, and its leadership is open
-		changed chan struct{}
-		ask     context.CancelFunc // of the question that is out to the leader
+		mu        sync.Mutex
+		id        string
+		term      uint64
+		ready     bool // this node leads, and its leadership is open
+		changed   chan struct{}
+		asking    context.Context // of the questions to the leader; it ends when changed is closed
+		endAsking context.CancelFunc
 	}
 }
 
@@ -173,17 +162,20 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	if raft.ServerAddress(cfg.ID) != tr.LocalAddr() {
 		return nil, fmt.Errorf("node: the transport's address is %q; it must be the node's id %q (RAFT P27)", tr.LocalAddr(), cfg.ID)
 	}
+	given := cfg.Timing
 	cfg = cfg.withDefaults()
-	n := &Node{cfg: cfg, log: cfg.Logger, clock: newBoardClock(cfg.Clock), queue: newQueue(),
+	n := &Node{cfg: cfg, given: given, log: cfg.Logger, clock: newBoardClock(cfg.Clock), queue: newQueue(),
 		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1)}
 	n.began = n.clock.source.Mono()
 	n.ctx, n.end = context.WithCancel(context.Background())
 	n.stop = n.ctx.Done()
 	n.seen.changed = make(chan struct{})
+	n.seen.asking, n.seen.endAsking = context.WithCancel(n.ctx)
 	n.proposer = &proposer{n: n}
 	n.transport = guardTransport(tr, n.clock.source.Mono)
 	n.transport.log = n.log
-	n.transport.raftLog, n.transport.offerWait = raftlog.New(n.log.Named("raft"), n.nameOf), cfg.Timing.Election
+	n.transport.raftLog, n.transport.offerWait = raftlog.New(n.log.Named("raft"), n.nameOf), n.offerWait
+	n.transport.askAgain, n.transport.fill = n.awaitNextPreVote, n.fillAppend
 	n.fence, n.asks = newRounds(n, n.fenceRound), newRounds(n, n.askLeader)
 	n.fsm = fsm.New(fsm.Options{Trace: cfg.Trace, Served: cfg.Served, Fatal: n.fail,
 		Unheard:  func() bool { return n.restores.replaying || n.proposer.awaited.Load() == 0 },
@@ -209,6 +201,9 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.followMemory)
 	n.loops.Go(n.settleLoop)
 	n.loops.Go(n.succeedLoop)
+	n.loops.Go(n.campaignLoop)
+	n.loops.Go(n.heartbeatLoop)
+	n.loops.Go(n.pingLoop)
 	n.loops.Go(n.catchUpLoop)
 	n.loops.Go(n.snapshotLoop)
 	n.loops.Go(n.marker.syncLoop)
@@ -311,15 +306,13 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}
-	d := DefaultTiming()
 	pick := func(v, def time.Duration) time.Duration {
 		if v == 0 {
 			return def
 		}
 		return v
 	}
-	c.Timing = Timing{Heartbeat: pick(c.Timing.Heartbeat, d.Heartbeat), Election: pick(c.Timing.Election, d.Election),
-		Lease: pick(c.Timing.Lease, d.Lease), Commit: pick(c.Timing.Commit, d.Commit)}
+	c.Timing = c.Timing.withDefaults()
 	c.SnapshotInterval = pick(c.SnapshotInterval, defaultSnapshotInterval)
 	c.StoreTimeout = pick(c.StoreTimeout, defaultStoreTimeout)
 	if c.MaxLevel == 0 || c.MaxLevel > fsm.MaxLevel {

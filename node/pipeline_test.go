@@ -89,7 +89,7 @@ func TestARefusedAppendDoesNotBlockTheSenderForEver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := sendsAfterRefusal(t, stock, sends); n == sends {
+	if n := sendsAfterRefusal(t, stock, 3*rpcsInFlight); n == 3*rpcsInFlight {
 		t.Error("the library's own pipeline does not block any more: reconsider the guard (hashicorp/raft#612)")
 	}
 	guarded, err := guardTransport(tr, func() time.Duration { return 0 }).AppendEntriesPipeline("f", addr)

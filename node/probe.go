@@ -7,7 +7,7 @@ import (
 )
 
 // probeRests is how long a peer that failed is left to raft's own heartbeats.
-const probeRests = 50 * time.Millisecond
+const probeRests = 100 * time.Millisecond
 
 // probing is what is known of the heartbeats that the fence sends to one peer.
 type probing struct {
@@ -15,10 +15,12 @@ type probing struct {
 	out   bool          // one is on its way
 	again bool          // a round began meanwhile
 	rests time.Duration // monotonic
+
+	pipeline *bufferedPipeline // to a far peer; it belongs to whoever set out
 }
 
 // probe sends a heartbeat of this term to a peer, as raft does by itself ten times in a heartbeat
-// timeout. One is on its way at a time, and the next follows its answer.
+// timeout. To a near peer, one is on its way at a time, and the next follows its answer.
 func (g *guardedTransport) probe(to raft.Server, term uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -44,14 +46,62 @@ func (g *guardedTransport) runProbes(to raft.Server, p *probing) {
 		request := g.heartbeat(p.term)
 		p.again = false
 		g.mu.Unlock()
-		err := g.AppendEntries(to.ID, to.Address, request, new(raft.AppendEntriesResponse))
+		err := g.sendProbe(to, p, request)
 		g.mu.Lock()
 		if err != nil {
 			p.rests = g.mono() + probeRests
 		}
-		more = err == nil && p.again && g.order.awaited.Load() != noRound
+		more = err == nil && p.again && g.order.rounds.Load() > 0
 		p.out = more
 		g.mu.Unlock()
+	}
+}
+
+// sendProbe returns when the peer may be sent the next one. Probes to a far peer overlap. They have a pipeline of
+// their own, so that they wait behind no entries.
+func (g *guardedTransport) sendProbe(to raft.Server, p *probing, request *raft.AppendEntriesRequest) (err error) {
+	if g.trips.to(to.ID) < nearRoundTrip {
+		return g.AppendEntries(to.ID, to.Address, request, new(raft.AppendEntriesResponse))
+	}
+	if p.pipeline == nil {
+		if p.pipeline, err = g.openPipeline(to.ID, to.Address, nil); err != nil {
+			return err
+		}
+	}
+	if _, err = p.pipeline.AppendEntries(request, new(raft.AppendEntriesResponse)); err != nil {
+		p.closePipeline()
+	}
+	return err
+}
+
+func (p *probing) closePipeline() {
+	if p.pipeline != nil {
+		_ = p.pipeline.Close() // the library's Close never fails
+		p.pipeline = nil
+	}
+}
+
+// heartbeatLoop probes the followers that have not answered for a moment. Raft's own heartbeats follow its safe timeout,
+// and are too rare for the patience of a follower, also of an older release.
+func (n *Node) heartbeatLoop() {
+	const overdue = leastPatience / 5
+	for n.given.Heartbeat == 0 {
+		changed, term := n.LeaderChanged(), n.raft.CurrentTerm()
+		var next <-chan time.Time
+		if n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term {
+			next = time.After(overdue / 2)
+			for _, s := range n.servers() {
+				if c, _ := n.transport.contact(s.ID); string(s.ID) != n.cfg.ID && n.transport.mono()-c.at > overdue {
+					n.transport.probe(s, term)
+				}
+			}
+		}
+		select {
+		case <-next:
+		case <-changed:
+		case <-n.stop:
+			return
+		}
 	}
 }
 

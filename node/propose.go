@@ -201,10 +201,11 @@ type proposer struct {
 	awaited atomic.Int64  // entries whose answers somebody here waits for, from before raft has them
 	tells   atomic.Uint64 // the commit index when the newest entry was offered: followers hear of it with that
 
-	mu       sync.Mutex
-	inFlight int
-	leadDue  *lead // asked for and not sent yet
-	leading  bool  // a Lead is on its way
+	mu          sync.Mutex
+	inFlight    int
+	flyingBytes int
+	leadDue     *lead // asked for and not sent yet
+	leading     bool  // a Lead is on its way
 
 	round time.Duration // from the offer of an entry to its answer, of the last one
 
@@ -250,8 +251,10 @@ func (p *proposer) turn() bool {
 		n.clock.finish(p.offered)
 		p.offered = 0
 	}
+	trip := n.transport.trips.toMajority()
 	p.mu.Lock()
-	due, leading, inFlight, round := p.leadDue, p.leading, p.inFlight, p.round
+	crowded := p.inFlight >= maxInFlight+moreInFlight(trip) || p.flyingBytes >= flyingBytesFor(p.round, trip)
+	due, leading, inFlight, flying, round := p.leadDue, p.leading, p.inFlight, p.flyingBytes, p.round
 	p.leadDue = nil
 	p.leading = leading || due != nil
 	p.mu.Unlock()
@@ -259,7 +262,7 @@ func (p *proposer) turn() bool {
 	case due != nil:
 		p.sendLead(*due)
 		return true
-	case leading || inFlight >= maxInFlight || n.queue.empty():
+	case leading || crowded || n.queue.empty():
 		return false
 	}
 	term, ok := n.readyTerm()
@@ -267,7 +270,7 @@ func (p *proposer) turn() bool {
 		n.queue.refuse(n.notLeading())
 		return true
 	}
-	if waiting, full := n.queue.waiting(); !full && p.group.waits(waiting, inFlight > 0, round) {
+	if waiting, full := n.queue.waiting(); !full && p.group.waits(waiting, inFlight > 0, round, trip) {
 		return false
 	}
 	t, wall, state := n.clock.stamp(term)
@@ -278,7 +281,11 @@ func (p *proposer) turn() bool {
 		p.requestLead(lead{term: term, resumed: true})
 		return true
 	}
-	batch, late := n.queue.take(time.Now())
+	answerBy := time.Now()
+	if flying >= maxBatchBytes/8 { // "not done" costs a thin link nothing, and "unknown" a second copy
+		answerBy = answerBy.Add(round)
+	}
+	batch, late := n.queue.take(answerBy)
 	if len(late) > 0 {
 		tellAll(late, &NotDone{Why: "the command's deadline passed before it was proposed", Cause: context.DeadlineExceeded})
 	}
@@ -286,6 +293,15 @@ func (p *proposer) turn() bool {
 		p.sendBatch(&boardpb.Stamp{TMs: t, WallMs: wall, Term: term}, batch)
 	}
 	return true
+}
+
+// flyingBytesFor bounds the entries that wait for a majority. Where the last one took far longer than a round trip, the link
+// or the disk is full, and more bytes would only delay the renewals behind them.
+func flyingBytesFor(round, trip time.Duration) int {
+	if round > 2*trip+maxPending/2 {
+		return maxBatchBytes
+	}
+	return maxFlyingBytes
 }
 
 // sendBatch hands one entry to raft. raft.Apply blocks while raft's main goroutine stores, so
@@ -327,6 +343,7 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 	p.offered = 0
 	p.mu.Lock()
 	p.inFlight++
+	p.flyingBytes += len(data)
 	alone := p.inFlight == 1
 	p.mu.Unlock()
 	if planted.Bug("M17") { // the bug: what is appended is told
@@ -348,6 +365,7 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 		p.awaited.Add(-1)
 		p.mu.Lock()
 		p.inFlight--
+		p.flyingBytes -= len(data)
 		p.round = time.Since(began)
 		p.mu.Unlock()
 		n.queue.poke()

@@ -14,7 +14,8 @@ const (
 	maxQueuedBytes = 32 << 20
 	maxBatchBytes  = 512 << 10
 	leastStepBytes = 64                    // that a step of a work batch counts: about what it takes as a command
-	maxInFlight    = 3                     // batches that wait for their majority
+	maxInFlight    = 3                     // batches that wait for a near majority; see moreInFlight
+	maxFlyingBytes = 4 << 20               // of all batches that wait
 	lastWord       = 20 * time.Millisecond // before its deadline a command is not proposed any more
 )
 

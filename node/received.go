@@ -23,6 +23,9 @@ func (g *guardedTransport) receive() {
 				rpc.Respond(nil, err)
 				continue
 			}
+			if g.answerPing(&rpc) {
+				continue
+			}
 			g.hearing.note(rpc.Command, true)
 			if g.intercept != nil && g.intercept(&rpc) {
 				g.hearing.note(rpc.Command, false)

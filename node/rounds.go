@@ -11,7 +11,8 @@ import (
 )
 
 // rounds answers many reads with one question: those that arrive while a round is out share the
-// next one. One goroutine runs them, and each round wakes its readers once.
+// next one. One goroutine starts them, and each round wakes its readers once. Over a long link the next
+// round does not wait for the one that is out, because its reads would then take two round trips.
 type rounds struct {
 	n    *Node
 	pass func() (index uint64, err error) // the question; bounded in time
@@ -101,8 +102,25 @@ func (r *rounds) run() {
 		r.next = nil
 		r.mu.Unlock()
 		if mine != nil {
-			r.settle(mine)
+			r.begin(mine)
 		}
+	}
+}
+
+// roundsPerTrip is how many rounds may begin within one round trip.
+const roundsPerTrip = 16
+
+// begin starts a round, and returns when the next one may start.
+func (r *rounds) begin(mine *round) {
+	trip := r.n.transport.trips.toMajority()
+	if trip < nearRoundTrip {
+		r.settle(mine)
+		return
+	}
+	r.n.loops.Go(func() { r.settle(mine) })
+	select {
+	case <-mine.passed:
+	case <-time.After(max(trip/roundsPerTrip, time.Millisecond)):
 	}
 }
 

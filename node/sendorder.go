@@ -1,52 +1,60 @@
 package node
 
 import (
-	"math"
 	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
 
-// noRound is a number that nothing is sent after.
-const noRound = math.MaxUint64
-
 // sendOrder numbers what this node sends as a leader, before it is sent. Positions in one
 // counter of one process are compared, never times: many sends may share an instant, and what
 // was sent earlier must not pass for later (RAFT P2).
 type sendOrder struct {
-	last    atomic.Uint64
-	awaited atomic.Uint64 // the round that is out waits for answers to what came after it
-	raised  chan struct{} // one token: such an answer came
-}
+	last   atomic.Uint64
+	shared atomic.Uint64 // see sharedNumber
+	rounds atomic.Int32  // that wait for answers
 
-func newSendOrder() *sendOrder {
-	o := &sendOrder{raised: make(chan struct{}, 1)}
-	o.awaited.Store(noRound)
-	return o
+	mu     sync.Mutex
+	answer chan struct{} // closed at the next one; nil while nobody waits
 }
 
 // number answers the next one.
 func (o *sendOrder) number() uint64 { return o.last.Add(1) }
 
-// await says which answers matter from now on.
-func (o *sendOrder) await(after uint64) { o.awaited.Store(after) }
-
-// answered is called with the number of every acknowledgement, once it is noted.
-func (o *sendOrder) answered(number uint64) {
-	if number <= o.awaited.Load() {
-		return
+// sharedNumber serves a planted bug. It returns the number of the first round that is still out.
+func (o *sendOrder) sharedNumber(own uint64) uint64 {
+	if o.rounds.Load() == 0 {
+		o.shared.Store(own)
 	}
-	select {
-	case o.raised <- struct{}{}:
-	default:
+	return o.shared.Load()
+}
+
+// nextAnswer returns a channel that is closed when the next acknowledgement has been noted.
+func (o *sendOrder) nextAnswer() <-chan struct{} {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.answer == nil {
+		o.answer = make(chan struct{})
+	}
+	return o.answer
+}
+
+// answered is called for every acknowledgement, once it is noted.
+func (o *sendOrder) answered() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.answer != nil {
+		close(o.answer)
+		o.answer = nil
 	}
 }
 
 // sentNumbers are those of the requests that a pipeline has not answered. There are a few.
 type sentNumbers struct {
-	mu   sync.Mutex
-	sent []sentNumber
+	mu    sync.Mutex
+	sent  []sentNumber
+	bytes int // of their entries
 }
 
 type sentNumber struct {
@@ -58,6 +66,13 @@ func (s *sentNumbers) put(request *raft.AppendEntriesRequest, number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent = append(s.sent, sentNumber{request, number})
+	s.bytes += appendBytes(request)
+}
+
+func (s *sentNumbers) size() (requests, bytes int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.sent), s.bytes
 }
 
 // take answers and forgets the number of a request; 0, which passes no round, for an unknown one.
@@ -67,6 +82,7 @@ func (s *sentNumbers) take(request *raft.AppendEntriesRequest) uint64 {
 	for i, sent := range s.sent {
 		if sent.request == request {
 			s.sent = append(s.sent[:i], s.sent[i+1:]...)
+			s.bytes -= appendBytes(request)
 			return sent.number
 		}
 	}

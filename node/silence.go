@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,53 +13,95 @@ import (
 // others refuse its pre-vote until they have looked too. So each follower measures the silence itself, and a leader
 // that a majority has not heard for silentAfter is succeeded like one whose process ended (succession.go).
 //
-// That deposes no leader that would have lasted: silentAfter is never shorter than the lease, and a leader
-// steps down by itself when no majority has answered for that long. Its heartbeats wait neither for its disk nor for
-// its state machine. The clocks decide only when an election begins, and Raft's votes decide who wins it.
-
-// silentAfter is how long a follower must have heard nothing before it counts its leader as lost.
-func (t Timing) silentAfter() time.Duration { return max(t.Heartbeat*3/4, t.Lease) }
+// A leader's heartbeats wait neither for its disk nor for its state machine, and silentAfter (timing.go) allows for the
+// links and for its recent pauses. The clocks decide only when an election begins, and Raft's votes decide who wins it.
 
 // askAfter is when a follower asks the other voters. They answer once they reach silentAfter, so the time to
 // connect to them passes meanwhile.
-func (t Timing) askAfter() time.Duration { return t.silentAfter() - t.Heartbeat/4 }
+func (n *Node) askAfter() time.Duration { return n.silentAfter() - n.patience()/4 }
 
 // listenFor is how long a node must run and hear nothing before it believes a silence. After a pause of its own, the
 // leader's requests may still be in its sockets.
-func (t Timing) listenFor() time.Duration { return t.Heartbeat / 10 }
+func (n *Node) listenFor() time.Duration { return n.nearPatience() / 10 }
 
-// hearing knows when a leader's request last arrived.
+// pauseHalfLife is how soon a follower forgets that a leader has paused.
+const pauseHalfLife = 10 * time.Minute
+
+// hearing knows when a leader's request last arrived, and how long leaders have paused.
 type hearing struct {
-	origin time.Time
-	at     atomic.Int64 // since origin
-	queued atomic.Bool  // a request waits for raft, and holds up the later ones: this node is slow, not its leader
+	mu     sync.Mutex
+	at     time.Time
+	queued bool // a request waits for raft, and holds up the later ones: this node is slow, not its leader
+
+	// If the previous leader soon speaks again, it was replaced too early, and the next one should get more time.
+	current, previous leaderHeard
+	pause             time.Duration
+	pausedAt          time.Time
+}
+
+type leaderHeard struct {
+	term uint64
+	at   time.Time
 }
 
 // note is told of each request when it arrives, and again when raft has taken it.
 func (h *hearing) note(request any, queued bool) {
-	switch request.(type) {
-	case *raft.AppendEntriesRequest, *raft.InstallSnapshotRequest:
-		h.at.Store(int64(time.Since(h.origin)))
-		h.queued.Store(queued)
+	var term uint64
+	switch r := request.(type) {
+	case *raft.AppendEntriesRequest:
+		term = r.Term
+	case *raft.InstallSnapshotRequest:
+		term = r.Term
+	default:
+		return
 	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.at, h.queued = time.Now(), queued
+	if term > h.current.term {
+		h.previous, h.current = h.current, leaderHeard{term, h.at}
+	}
+	for _, leader := range []*leaderHeard{&h.current, &h.previous} {
+		if leader.term != term {
+			continue
+		}
+		// A longer silence was an outage, which no patience would have outlasted.
+		if pause := h.at.Sub(leader.at); queued && pause < safeTimeout*3/4 && pause > h.pauseAt(h.at) {
+			h.pause, h.pausedAt = pause, h.at
+		}
+		leader.at = h.at
+	}
+}
+
+func (h *hearing) pauseAt(now time.Time) time.Duration {
+	return h.pause >> (now.Sub(h.pausedAt) / pauseHalfLife)
+}
+
+// longestPause is the longest recent silence after which a leader spoke again.
+func (h *hearing) longestPause() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.pauseAt(time.Now())
 }
 
 // quiet is for how long no leader has been heard.
 func (h *hearing) quiet() time.Duration {
-	if h.queued.Load() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.queued {
 		return 0
 	}
-	return time.Since(h.origin) - time.Duration(h.at.Load())
+	return time.Since(h.at)
 }
 
 // AwaitSilence tells whether the leader stays silent for long enough to count as lost. It returns false soon after
 // this node hears a leader, and when ctx ends.
 func (n *Node) AwaitSilence(ctx context.Context) bool {
-	return n.staysQuiet(ctx, n.cfg.Timing.silentAfter())
+	return n.staysQuiet(ctx, n.silentAfter())
 }
 
 func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
-	hearing, listen := &n.transport.hearing, n.cfg.Timing.listenFor()
+	hearing, listen := &n.transport.hearing, n.listenFor()
 	for step := listen; ; {
 		began := time.Now()
 		select {
@@ -82,8 +124,8 @@ func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 
 // succeedSilent stands for election if the leader is silent and it is this node's turn. It returns when to look again.
 func (n *Node) succeedSilent() time.Duration {
-	timing, hearing := n.cfg.Timing, &n.transport.hearing
-	suspectAfter := timing.askAfter() - timing.listenFor()
+	hearing := &n.transport.hearing
+	suspectAfter := n.askAfter() - n.listenFor()
 	leader, _ := n.Leader()
 	if leader == "" || leader == n.cfg.ID || n.cfg.Peers == nil {
 		return suspectAfter
@@ -94,11 +136,11 @@ func (n *Node) succeedSilent() time.Duration {
 	if !slices.ContainsFunc(n.servers(), func(s raft.Server) bool { return string(s.ID) == n.cfg.ID && s.Suffrage == raft.Voter }) {
 		return suspectAfter
 	}
-	if n.staysQuiet(n.ctx, timing.askAfter()) {
-		stands, _ := n.succeeds(leader, "the leader is silent", timing.Heartbeat)
-		if stands && hearing.quiet() >= timing.askAfter() { // it may have spoken while the others answered
+	if n.staysQuiet(n.ctx, n.askAfter()) {
+		stands, _ := n.succeeds(leader, "the leader is silent", n.silentAfter())
+		if stands && hearing.quiet() >= n.askAfter() { // it may have spoken while the others answered
 			n.stand("a majority no longer hears the leader", "leader", leader)
 		}
 	}
-	return timing.listenFor()
+	return n.listenFor()
 }

@@ -50,7 +50,7 @@ func (w *sendWatch) heard(what string, err error) {
 	}
 	w.failed++
 	w.last = now
-	if w.failed < sendsFailed || now-w.first < sendsOver*w.n.cfg.Timing.Election || w.ending || w.n.closing.Load() {
+	if w.failed < sendsFailed || now-w.first < sendsOver*w.n.offerWait() || w.ending || w.n.closing.Load() {
 		return
 	}
 	w.ending = true

@@ -65,6 +65,7 @@ func (n *Node) Status() Status {
 	s.LastRestore, s.SlowestStore = n.restores.restoreTook(), time.Duration(n.sentinel.stall.worst.Load())
 	s.SnapshotsSent = n.transport.sent.Load()
 	s.Warning = cmp.Or(n.lostWritesWarning(), n.snapshotWarning(s.SnapshotIndex))
+	s.RoundTrips = n.transport.trips.all()
 	n.statusMembers(&s)
 	return s
 }

@@ -204,11 +204,11 @@ func TestTheSettingsOfTheLibrary(t *testing.T) {
 		"P23 pre-vote":                   !rc.PreVoteDisabled,
 		"P23 shutdown on remove":         rc.ShutdownOnRemove,
 		"P32 protocol":                   rc.ProtocolVersion == 3,
-		"P34 timing":                     rc.HeartbeatTimeout == rc.ElectionTimeout && rc.LeaderLeaseTimeout*2 == rc.HeartbeatTimeout,
+		"P34 timing":                     rc.HeartbeatTimeout == rc.ElectionTimeout && rc.LeaderLeaseTimeout == rc.HeartbeatTimeout,
 		"P1 small appends":               rc.MaxAppendEntries*maxBatchBytes <= 4<<20,
 		"P37 our own logger":             rc.Logger != nil && rc.LogOutput == nil,
 		"no legacy telemetry":            rc.NoLegacyTelemetry,
-		"P28 pipeline depth":             rpcsInFlight == raft.DefaultMaxRPCsInFlight,
+		"P28 pipeline depth":             nearRequests == raft.DefaultMaxRPCsInFlight,
 		"snapshots come by snapshotLoop": rc.SnapshotThreshold == math.MaxUint64,
 	} {
 		if !ok {

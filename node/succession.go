@@ -22,6 +22,9 @@ import (
 // succeedWithin is the part of a heartbeat timeout in which the voters must answer.
 const succeedWithin = 4
 
+// coldCall is how many round trips a question to a peer may take: it connects, and the peer may dial the leader.
+const coldCall = 6
+
 // voteAgainWithin is how soon a dead connection shows.
 const voteAgainWithin = 100 * time.Millisecond
 
@@ -73,7 +76,6 @@ func (n *Node) Disconnected(id string) {
 // That raises the term, and a node follows nobody then: it stands once for each leader lost.
 func (n *Node) succeedLoop() {
 	const closed = "the leader closed its connections"
-	within := n.cfg.Timing.Heartbeat / succeedWithin
 	n.standIfAlone()
 	look := time.NewTimer(0)
 	defer look.Stop()
@@ -84,6 +86,7 @@ func (n *Node) succeedLoop() {
 		case <-look.C:
 			look.Reset(n.succeedSilent())
 		case leader := <-n.lost:
+			within := n.nearPatience() / succeedWithin
 			stands, unsure := n.succeeds(leader, closed, within)
 			for range succeedWithin - 1 { // as long as the heartbeat timeout that is to be saved
 				if !unsure {
@@ -118,7 +121,7 @@ func (n *Node) stand(why string, details ...any) {
 // succeeds asks the voters, this node too, whether they lost a leader, and tells whether it is this
 // node that stands for election; or that this depends on voters who did not answer in time.
 func (n *Node) succeeds(leader, why string, within time.Duration) (stands, unsure bool) {
-	ctx, cancel := context.WithTimeout(n.ctx, within)
+	ctx, cancel := context.WithTimeout(n.ctx, within+coldCall*n.transport.trips.farthestVoter())
 	defer cancel()
 	type answer struct {
 		Orphan
@@ -149,7 +152,7 @@ func (n *Node) succeeds(leader, why string, within time.Duration) (stands, unsur
 				first = o.Orphan
 			}
 			if lost == voters/2+1 { // the rest may be lost with the leader, and could only change whose turn it is
-				defer time.AfterFunc(n.cfg.Timing.Heartbeat/succeedWithin, cancel).Stop()
+				defer time.AfterFunc(n.patience()/succeedWithin, cancel).Stop()
 			}
 		}
 	}
@@ -172,10 +175,15 @@ func (g *guardedTransport) stand() error {
 // that was restarted since, and here no pre-vote found them before. Who voted says the same again.
 func (g *guardedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	return g.pastDeadConnections(func() error { return g.Transport.RequestVote(id, to, req, resp) })
+}
+
+// pastDeadConnections repeats a call that fails at once, for each connection that the pool may hold.
+func (g *guardedTransport) pastDeadConnections(call func() error) error {
 	until := g.mono() + voteAgainWithin
-	err := g.Transport.RequestVote(id, to, req, resp)
+	err := call()
 	for n := 0; err != nil && n < rpcPool && g.mono() < until; n++ {
-		err = g.Transport.RequestVote(id, to, req, resp)
+		err = call()
 	}
 	return err
 }

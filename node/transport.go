@@ -27,11 +27,11 @@ type Transport interface {
 const (
 	rpcTimeout      = 10 * time.Second
 	rpcPool         = 3
-	rpcsInFlight    = 2
+	rpcsInFlight    = nearRequests + mostInFlight + 1 // bufferedPipeline sets the bound that counts
 	newTimeFormat   = true
 	awaitPeerMost   = 30 * time.Second // that an append waits for its peer to be back
 	contactForgets  = 64               // peers remembered at most
-	contactFresh    = 3                // heartbeat timeouts without an answer until a peer counts as away
+	contactFresh    = 3                // times the node's patience without an answer until a peer counts as away
 	caughtUpEntries = 64               // a non-voter this close to the leader's log is caught up
 )
 
@@ -59,12 +59,18 @@ type guardedTransport struct {
 	muted    atomic.Bool
 	sent     atomic.Uint64 // snapshots, or what became of them
 	hearing  hearing
+	trips    roundTrips
 	order    *sendOrder
 	running  *inflight     // goroutines that send
 	behind   chan struct{} // one token: a peer can be told now of a commit that was announced before
 
-	raftLog   *raftlog.Logger // is told who answers
-	offerWait time.Duration   // bounds TimeoutNow, unless it is zero
+	raftLog   *raftlog.Logger      // is told who answers
+	offerWait func() time.Duration // bounds TimeoutNow, unless it is nil
+	// askAgain, unless it is nil, waits and tells whether to repeat a request for a pre-vote.
+	askAgain func(term uint64) bool
+	campaign atomic.Pointer[raft.RequestPreVoteRequest] // the newest
+	// fill, unless it is nil, adds entries to a request.
+	fill func(*raft.AppendEntriesRequest)
 	// intercept, unless it is nil, may answer a request in raft's place.
 	intercept func(*raft.RPC) (answered bool)
 	// rewrite, unless it is nil, returns the request that raft gets in place of a peer's.
@@ -97,9 +103,9 @@ type contact struct {
 
 func guardTransport(tr Transport, mono func() time.Duration) *guardedTransport {
 	return &guardedTransport{Transport: tr, mono: mono, log: hclog.NewNullLogger(), closed: make(chan struct{}), received: make(chan raft.RPC),
-		behind: make(chan struct{}, 1), order: newSendOrder(), running: &inflight{}, probes: map[raft.ServerID]*probing{},
-		hearing: hearing{origin: time.Now()},
-		peers:   map[raft.ServerID]contact{}, waiting: map[raft.ServerID]chan struct{}{}, raftLog: raftlog.New(hclog.NewNullLogger(), nil)}
+		behind: make(chan struct{}, 1), order: &sendOrder{}, running: &inflight{}, probes: map[raft.ServerID]*probing{},
+		hearing: hearing{at: time.Now()}, trips: roundTrips{links: map[raft.ServerID]*pingedLink{}},
+		peers: map[raft.ServerID]contact{}, waiting: map[raft.ServerID]chan struct{}{}, raftLog: raftlog.New(hclog.NewNullLogger(), nil)}
 }
 
 // SetHeartbeatHandler ignores the handler: heartbeats then go through raft's main goroutine
@@ -123,6 +129,7 @@ func (g *guardedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress
 	if g.muted.Load() {
 		return errMuted
 	}
+	g.fillFor(id, req)
 	number := g.order.number() // before the request exists anywhere else
 	err := g.Transport.AppendEntries(id, to, req, resp)
 	for until := g.mono() + awaitPeerMost; err != nil && !isHeartbeat(req) && g.awaitPeer(id, until-g.mono()); {
@@ -168,7 +175,7 @@ func (g *guardedTransport) answered(id raft.ServerID, number uint64, req *raft.A
 		return
 	}
 	g.note(id, number, req, resp)
-	g.order.answered(number)
+	g.order.answered()
 	g.raftLog.Answered(string(id))
 }
 
@@ -254,5 +261,10 @@ func (g *guardedTransport) keepOnly(servers []raft.Server) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.peers, func(id raft.ServerID, _ contact) bool { return !member[id] })
-	maps.DeleteFunc(g.probes, func(id raft.ServerID, p *probing) bool { return !member[id] && !p.out })
+	for id, p := range g.probes {
+		if !member[id] && !p.out {
+			p.closePipeline()
+			delete(g.probes, id)
+		}
+	}
 }

@@ -221,7 +221,7 @@ func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
 			t.Fatalf("a write during the transfer ends with %v, expected not done", err)
 		}
 		c.Eventually("the leader stops itself", func() bool { return old.Died() != nil })
-		if took, least := time.Since(began), 10*time.Second+3*node.DefaultTiming().Election; took < least || took > least+2*time.Second {
+		if took, least := time.Since(began), 10*time.Second+3*node.SafeTimeout; took < least || took > least+2*time.Second {
 			t.Errorf("it took %v, expected a little over the timeout of a call and three election timeouts", took)
 		}
 		saysAndHelps(t, old, "hashicorp/raft#696", "start the node again")

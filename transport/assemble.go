@@ -40,7 +40,7 @@ func (s *Server) assembleMember() {
 		Identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
 		Leaving:  make(chan struct{}), Draining: make(chan struct{}), Finished: make(chan struct{})}
 	s.enlist = peer.NewEnlistment(peer.Config{Join: cfg.Join, BootstrapExpect: cfg.BootstrapExpect, Nonvoter: cfg.Nonvoter,
-		Invited: cfg.Enrollment.JoinString != "", ClusterName: cfg.ClusterName, Timing: cfg.Timing, Logger: cfg.Logger}, s.member, s.dir, book, s.wire)
+		Invited: cfg.Enrollment.JoinString != "", ClusterName: cfg.ClusterName, Timing: cfg.statedTiming(), Logger: cfg.Logger}, s.member, s.dir, book, s.wire)
 	s.member.Waiting = s.enlist.Waiting
 	s.forward = peer.NewForwarder(s.enlist.Links)
 }

@@ -1,10 +1,12 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,7 +68,7 @@ type Config struct {
 	KeepMajority bool // see Server.MayStop
 
 	DrainDelay time.Duration // between "not ready" and handing leadership over
-	Timing     node.Timing   // equal on every node (RAFT P34)
+	Timing     node.Timing   // equal on every node (RAFT P34); the node chooses those that are zero
 	Limits     Limits
 
 	SnapshotThreshold uint64 // 0: the node's default, as for the two below
@@ -124,7 +126,7 @@ func (n Network) withDefaults() Network {
 func DefaultConfig() Config {
 	return Config{
 		GRPCAddr: "127.0.0.1:8970", RaftAddr: "127.0.0.1:8971", AdminAddr: "127.0.0.1:8973",
-		Timing: node.DefaultTiming(), Limits: DefaultLimits(), Logger: hclog.NewNullLogger(),
+		Limits: DefaultLimits(), Logger: hclog.NewNullLogger(),
 	}
 }
 
@@ -194,13 +196,19 @@ func (c *Config) Validate() error {
 
 func (c *Config) validateTiming() error {
 	t := c.Timing
-	if t.Lease <= 0 || t.Lease > t.Heartbeat || t.Heartbeat > t.Election {
-		usual := node.DefaultTiming()
+	given := slices.DeleteFunc([]time.Duration{t.Lease, t.Heartbeat, t.Election}, func(d time.Duration) bool { return d == 0 })
+	if !slices.IsSorted(given) || len(given) > 0 && given[0] < 0 {
 		return &ConfigError{Setting: "timing",
-			Hint:    fmt.Sprintf("the default is %v, %v and %v; every node must have the same", usual.Lease, usual.Heartbeat, usual.Election),
-			Problem: fmt.Sprintf("lease %v <= heartbeat %v <= election %v does not hold", t.Lease, t.Heartbeat, t.Election)}
+			Hint:    "leave out --leader-lease-timeout, --heartbeat-timeout or --election-timeout, and the node chooses one that fits",
+			Problem: fmt.Sprintf("0 < lease <= heartbeat <= election does not hold for the timeouts that were given: %v", given)}
 	}
 	return nil
+}
+
+// statedTiming is what nodes compare when one joins. Older releases expect their own default for a timeout that was not given.
+func (c *Config) statedTiming() node.Timing {
+	t, usual := c.Timing, node.DefaultTiming()
+	return node.Timing{Heartbeat: cmp.Or(t.Heartbeat, usual.Heartbeat), Election: cmp.Or(t.Election, usual.Election), Lease: cmp.Or(t.Lease, usual.Lease)}
 }
 
 func (c *Config) validateHTTP() error {

@@ -50,7 +50,7 @@ func TestASettingThatCannotServeIsNamed(t *testing.T) {
 		"bootstrap-expect": func(c *Config) { c.BootstrapExpect = -1 },
 		"nonvoter":         func(c *Config) { c.Nonvoter, c.BootstrapExpect = true, 1 },
 		"grpc-addr":        func(c *Config) { c.GRPCAddr = "8970" },
-		"timing":           func(c *Config) { c.Timing.Lease = 2 * time.Second },
+		"timing":           func(c *Config) { c.Timing.Lease, c.Timing.Election = 2*time.Second, time.Second },
 		"limits":           func(c *Config) { c.Limits.Watchers = 0 },
 	} {
 		c := usable()

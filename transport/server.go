@@ -81,7 +81,7 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err := s.listen(); err != nil {
 		return nil, err
 	}
-	s.dir, err = node.OpenDir(cfg.DataDir, node.Want{NodeName: cfg.Name, ClusterName: cfg.ClusterName, LogStore: cfg.LogStore, Timing: cfg.Timing,
+	s.dir, err = node.OpenDir(cfg.DataDir, node.Want{NodeName: cfg.Name, ClusterName: cfg.ClusterName, LogStore: cfg.LogStore, Timing: cfg.statedTiming(),
 		MayRename: cfg.Enrollment.JoinString != ""})
 	if err != nil {
 		return nil, err

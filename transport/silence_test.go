@@ -78,7 +78,7 @@ func TestALeaderThatIsOnlySlowOrPausedKeepsItsTerm(t *testing.T) {
 				var writer sync.WaitGroup
 				writer.Go(func() {
 					for i := 0; ctx.Err() == nil; i++ {
-						_, _ = board.Apply(ctx, &wirepb.ApplyRequest{Command: set("k", fmt.Sprint(i))}) // it keeps the disks busy
+						_, _ = board.Apply(ctx, &wirepb.ApplyRequest{Command: set("results/ann/k", fmt.Sprint(i))}) // it keeps the disks busy
 						time.Sleep(100 * ms)
 					}
 				})

@@ -165,6 +165,9 @@ func later() []Mutant {
 	return []Mutant{
 		{Name: "M25", What: "the harness ignores info, drops the last operation, has the wrong clock", Where: "jepsen",
 			Fires: list("G7"), Driver: Harness},
+		{Name: "M61", What: "a round of reads that overlaps another counts the answers to that one", Where: "node/fence.go",
+			Workloads: list("stale-reads"), Nemeses: list("pause", "slow"), Fires: list("H1"), Driver: Test, Test: "./node -run TestM61",
+			Note: "an answer to the earlier round must wait while the leader is deposed, which the test arranges"},
 		{Name: "M26", What: "the fence counts answers by receipt, or takes its number late, or compares times", Where: "node/transport.go",
 			Workloads: list("stale-reads"), Nemeses: list("pause", "slow"), Fires: list("H1"), Driver: Test, Test: "./node -run TestM26",
 			Note: "as with M3 an answer to an old heartbeat must wait at a deposed leader: played on purpose it is stale in most tries, " +

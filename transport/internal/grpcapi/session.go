@@ -8,7 +8,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -42,8 +41,7 @@ type session struct {
 	packs  bool // the client takes several answers in one message
 
 	asks    *asks
-	gets    []*ask      // reads that wait for the next fence
-	reading atomic.Bool // a fence is out for others
+	gets    []*ask // reads that wait for the next fence
 	answers chan *wirepb.SessionResponse
 	running sync.WaitGroup
 	calls   map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone

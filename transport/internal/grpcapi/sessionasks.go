@@ -97,18 +97,14 @@ func (c *session) askGet(request *wirepb.SessionRequest, now, deadline time.Time
 	return true
 }
 
-// readGets has the reads that wait answered behind one fence, unless one is out: then they are the next.
+// readGets has the reads that wait answered behind one fence. The node lets fences share their rounds.
 func (c *session) readGets(ctx context.Context) {
-	if len(c.gets) == 0 || !c.reading.CompareAndSwap(false, true) {
+	if len(c.gets) == 0 {
 		return
 	}
 	all := c.gets
 	c.gets = nil
 	c.running.Go(func() {
-		defer func() {
-			c.reading.Store(false)
-			c.asks.ring()
-		}()
 		s := c.Service
 		view, refused := s.View(ctx, c.Member.Node.Load(), node.Consistency{Kind: node.Linearizable})
 		leader := c.Member.Leader()

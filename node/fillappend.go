@@ -1,0 +1,46 @@
+package node
+
+import "github.com/hashicorp/raft"
+
+// Raft bounds an append by its number of entries, which must be low because they may be large. A follower that gets so
+// few small entries in each round trip would never catch up over a long link. So the node fills the append up to a size.
+const (
+	maxAppendBytes   = maxAppendEntries * maxBatchBytes
+	maxFilledEntries = 1024
+)
+
+// fillAppend adds the entries that follow to a full request. Raft takes the follower's next index from the same request.
+func (n *Node) fillAppend(req *raft.AppendEntriesRequest) {
+	if !n.opened.Load() {
+		return
+	}
+	entries, size, last := req.Entries, appendBytes(req), n.raft.LastIndex()
+	for next := entries[len(entries)-1].Index + 1; next <= last && len(entries) < maxFilledEntries; next++ {
+		entry := new(raft.Log)
+		if size > maxAppendBytes-maxBatchBytes || n.cachedLog.GetLog(next, entry) != nil {
+			break
+		}
+		entries, size = append(entries, entry), size+len(entry.Data)
+	}
+	// Another leader's entries get into this log only after the term has risen.
+	if n.raft.CurrentTerm() == req.Term {
+		req.Entries = entries
+	}
+}
+
+// fillFor fills a request, unless raft is still searching for the place where the peer's log matches.
+func (g *guardedTransport) fillFor(id raft.ServerID, req *raft.AppendEntriesRequest) {
+	if g.fill == nil || len(req.Entries) < maxAppendEntries {
+		return
+	}
+	if c, _ := g.contact(id); c.term == req.Term && c.log > 0 {
+		g.fill(req)
+	}
+}
+
+func appendBytes(req *raft.AppendEntriesRequest) (size int) {
+	for _, e := range req.Entries {
+		size += len(e.Data)
+	}
+	return size
+}

@@ -1,0 +1,188 @@
+package node
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Every member pings the Raft port of every other. The round trips size the timeouts and the pipelines, and an
+// election finds its connections open. A ping is an append of term 0, which every release answers and ignores.
+const (
+	pingEvery      = 2 * time.Second
+	pingAgainAfter = 500 * time.Millisecond // after one that failed
+	pingOverdue    = 6 * time.Second
+	pingsKept      = 4 // the shortest of them counts, because handshakes, queues and losses only add time
+
+	// nearRoundTrip is the round trip below which processors and disks limit a cluster, and not the network.
+	nearRoundTrip = 4 * time.Millisecond
+	mostInFlight  = 64
+)
+
+// moreInFlight is how many more requests than on a local network it takes to keep a link busy.
+func moreInFlight(roundTrip time.Duration) int {
+	if roundTrip < nearRoundTrip {
+		return 0
+	}
+	return min(int(2*roundTrip/nearRoundTrip), mostInFlight)
+}
+
+// roundTrips holds what the pings have found.
+type roundTrips struct {
+	majority, farthest atomic.Int64
+
+	mu    sync.Mutex
+	links map[raft.ServerID]*pingedLink
+}
+
+type pingedLink struct {
+	to       raft.Server
+	recent   []time.Duration
+	failures int // in a row
+	began    time.Time
+	out      bool
+}
+
+func (l *pingedLink) unreachable() bool {
+	return l.failures > 1 || l.out && time.Since(l.began) > pingOverdue
+}
+
+// toMajority is the round trip to the nearest majority of the voters, which a commit at this node would take.
+func (t *roundTrips) toMajority() time.Duration { return time.Duration(t.majority.Load()) }
+
+// farthestVoter is the longest round trip to a voter. One that has stopped answering still counts.
+func (t *roundTrips) farthestVoter() time.Duration { return time.Duration(t.farthest.Load()) }
+
+// to is the round trip to a member, or zero if it is not known.
+func (t *roundTrips) to(id raft.ServerID) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l := t.links[id]; l != nil && len(l.recent) > 0 {
+		return slices.Min(l.recent)
+	}
+	return 0
+}
+
+// all returns Status.RoundTrips.
+func (t *roundTrips) all() map[string]time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := map[string]time.Duration{}
+	for id, l := range t.links {
+		if l.unreachable() {
+			all[string(id)] = -1
+		} else if len(l.recent) > 0 {
+			all[string(id)] = slices.Min(l.recent)
+		}
+	}
+	return all
+}
+
+func (t *roundTrips) sumUpLocked() {
+	voters, farthest := 1, time.Duration(0)
+	answering := []time.Duration{0} // this node
+	for _, l := range t.links {
+		if l.to.Suffrage != raft.Voter {
+			continue
+		}
+		if voters++; len(l.recent) == 0 {
+			continue
+		}
+		trip := slices.Min(l.recent)
+		if farthest = max(farthest, trip); !l.unreachable() {
+			answering = append(answering, trip)
+		}
+	}
+	slices.Sort(answering)
+	t.majority.Store(int64(answering[min(voters/2, len(answering)-1)]))
+	t.farthest.Store(int64(farthest))
+}
+
+func (n *Node) pingLoop() {
+	every := time.NewTicker(pingAgainAfter)
+	defer every.Stop()
+	for {
+		n.transport.pingMembers(n.servers())
+		select {
+		case <-every.C:
+		case <-n.stop:
+			return
+		}
+	}
+}
+
+// pingMembers starts the pings that are due.
+func (g *guardedTransport) pingMembers(members []raft.Server) {
+	t := &g.trips
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.links, func(id raft.ServerID, _ *pingedLink) bool {
+		_, member := serverOf(members, string(id))
+		return !member
+	})
+	for _, s := range members {
+		if s.Address == g.LocalAddr() {
+			continue
+		}
+		l := t.links[s.ID]
+		if l == nil {
+			l = &pingedLink{}
+			t.links[s.ID] = l
+		}
+		if l.to = s; l.failures > 0 || time.Since(l.began) >= pingEvery {
+			g.startPingLocked(l)
+		}
+	}
+	t.sumUpLocked()
+}
+
+func (g *guardedTransport) startPingLocked(l *pingedLink) {
+	if l.out {
+		return
+	}
+	l.out, l.began = true, time.Now()
+	to, first := l.to, len(l.recent) == 0
+	g.running.Go(func() {
+		took, err := g.ping(to)
+		if first && err == nil { // that one included the handshakes
+			took, err = g.ping(to)
+		}
+		g.trips.mu.Lock()
+		defer g.trips.mu.Unlock()
+		if err == nil {
+			l.failures, l.recent = 0, append(l.recent[max(len(l.recent)+1-pingsKept, 0):], took)
+		} else if l.failures++; l.unreachable() {
+			l.failures = 2
+		}
+		l.out = false
+		g.trips.sumUpLocked()
+	})
+}
+
+func (g *guardedTransport) ping(to raft.Server) (took time.Duration, err error) {
+	err = g.pastDeadConnections(func() error {
+		began := time.Now()
+		defer func() { took = time.Since(began) }()
+		return g.Transport.AppendEntries(to.ID, to.Address, g.heartbeat(0), new(raft.AppendEntriesResponse))
+	})
+	return took, err
+}
+
+// answerPing reports whether a request was a ping. A member that pings may have just come back, so it is pinged in turn.
+func (g *guardedTransport) answerPing(rpc *raft.RPC) bool {
+	r, isAppend := rpc.Command.(*raft.AppendEntriesRequest)
+	if !isAppend || r.Term != 0 {
+		return false
+	}
+	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: g.header()}, nil)
+	g.trips.mu.Lock()
+	defer g.trips.mu.Unlock()
+	if l := g.trips.links[raft.ServerID(r.ID)]; l != nil && l.failures > 0 {
+		g.startPingLocked(l)
+	}
+	return true
+}

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"cmp"
+	"time"
+)
+
+// Timing holds the timeouts that an operator gave. They should be equal on all nodes of a cluster (RAFT P34).
+// The node chooses those that are zero.
+type Timing struct {
+	Heartbeat, Election, Lease time.Duration
+	Commit                     time.Duration // how soon raft tells of a commit that was not announced (announce.go)
+}
+
+// DefaultTiming returns fixed timeouts for nodes on one local network, whose disks sync within 100 ms.
+// The zero Timing is safer, because it also suits long links and busy machines.
+func DefaultTiming() Timing {
+	return Timing{Heartbeat: leastPatience, Election: leastPatience, Lease: leastPatience / 2, Commit: 50 * time.Millisecond}
+}
+
+// Raft cannot change the leader's lease while it runs, and wants its other timeouts to be no shorter. So the library
+// gets timeouts that hold on any link, and the node itself acts sooner where its measurements allow that: see patience.
+const (
+	safeTimeout   = 2 * time.Second // outlasts two retransmissions in a row at a round trip of 400 ms
+	leastPatience = 500 * time.Millisecond
+)
+
+// withDefaults chooses the timeouts that were not given, so that lease <= heartbeat <= election holds.
+func (t Timing) withDefaults() Timing {
+	t.Heartbeat = cmp.Or(t.Heartbeat, max(t.Lease, min(safeTimeout, cmp.Or(t.Election, safeTimeout))))
+	t.Election = cmp.Or(t.Election, max(t.Heartbeat, leastPatience))
+	t.Lease = cmp.Or(t.Lease, min(t.Heartbeat, safeTimeout))
+	t.Commit = cmp.Or(t.Commit, DefaultTiming().Commit)
+	return t
+}
+
+// nearPatience is the patience that this node would have if no time passed on the network.
+func (n *Node) nearPatience() time.Duration {
+	return cmp.Or(n.given.Heartbeat, min(leastPatience, n.cfg.Timing.Heartbeat))
+}
+
+// patience is how long this node waits for another one that should answer at once. It leaves room for
+// a retransmission on the longest link.
+func (n *Node) patience() time.Duration {
+	return min(n.nearPatience()+3*n.transport.trips.farthestVoter(), n.cfg.Timing.Heartbeat)
+}
+
+// silentAfter is how long a follower must have heard nothing before it counts its leader as lost. A leader that has
+// paused lately, as on an overloaded machine, gets more time.
+func (n *Node) silentAfter() time.Duration {
+	if n.given.Heartbeat != 0 {
+		return max(n.given.Heartbeat*3/4, n.given.Lease)
+	}
+	return max(n.patience(), min(3*n.transport.hearing.longestPause(), n.cfg.Timing.Heartbeat*3/4), n.given.Lease)
+}
