@@ -117,7 +117,8 @@ func mayImport() map[string][]string {
 		"internal/hint":    {"fsm/pb"},
 		"deploy":           {},
 		"internal/profile": {"transport/certs"},
-		"internal/invite":  {"transport/pb", "transport/certs"},
+		"internal/invite":  {"transport/pb", "transport/certs", "internal/egress"},
+		"internal/egress":  {},
 		"internal":         {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
 		// Parts of one layer reach each other only through interfaces that package transport connects.

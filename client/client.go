@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"raftboard/internal/egress"
 	"raftboard/internal/inprocess"
 	"raftboard/internal/platform"
 )
@@ -44,7 +45,7 @@ type Config struct {
 	// for the name or address it is reached by. With a tls.Config that never changes:
 	// func() (*tls.Config, error) { return cfg, nil }
 	TLS func() (*tls.Config, error)
-	// Dialer opens connections; nil is TCP.
+	// Dialer opens connections; nil is TCP, through the proxy of HTTPS_PROXY if a node cannot be reached directly.
 	Dialer func(ctx context.Context, addr string) (net.Conn, error)
 	// Timeout bounds a call whose context has no deadline.
 	Timeout time.Duration
@@ -149,9 +150,7 @@ func Dial(cfg Config) (*Client, error) {
 		cfg.NoLeader = def.NoLeader
 	}
 	if cfg.Dialer == nil {
-		cfg.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-		}
+		cfg.Dialer = new(egress.Dialer).Dial
 	}
 	if err := cfg.Validate(); err != nil {
 		return nil, err

@@ -62,7 +62,9 @@ func LoginConfig(ctx context.Context, loginString string) (Config, error) {
 	}
 	bundle, err := login.Trust(ctx, nil)
 	if errors.Is(err, invite.ErrUnreachable) {
-		return Config{}, unanswered(boardpb.Proposed_PROPOSED_NO, cmp.Or(ctx.Err(), err), "%v", err)
+		failed := unanswered(boardpb.Proposed_PROPOSED_NO, cmp.Or(ctx.Err(), err), "%v", err)
+		failed.Result.Hint = cmp.Or(invite.ProxyStep(err), failed.Result.Hint)
+		return Config{}, failed
 	}
 	if err != nil {
 		return Config{}, fmt.Errorf("client: %w", err)

@@ -33,6 +33,7 @@ install_tools() {
   debian_tool prometheus 2.42.0 # only Debian packages promtool
   debian_tool nginx 1.22.1
   debian_tool rclone 1.60.1
+  debian_tool tinyproxy-bin 1.11.1
   browser_tools
   TEST_PYTHON=$(python_tools >&2 && command -v python)
   export TEST_PYTHON

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"raftboard/internal/egress"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )
@@ -33,7 +34,7 @@ const (
 	maxAnswerBytes = 1 << 20
 )
 
-// Dialer opens a connection. A nil Dialer uses TCP.
+// Dialer opens a connection. Trust and FindNode take nil for that of a client, which may use a proxy.
 type Dialer func(ctx context.Context, addr string) (net.Conn, error)
 
 // Trust returns the certificates of the cluster's authorities as PEM. It takes them from the first endpoint that the
@@ -45,6 +46,9 @@ func (i Invitation) Trust(ctx context.Context, dial Dialer) ([]byte, error) {
 
 // FindNode is Trust, and also tells which endpoint answered.
 func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bundle []byte, err error) {
+	if dial == nil { // there is no second try, so a proxy that intercepts TLS must not overtake a far node
+		dial = (&egress.Dialer{HeadStart: egress.LongHeadStart}).Dial
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	type answer struct {
@@ -60,6 +64,7 @@ func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bun
 		}()
 	}
 	kind, causes := ErrUnreachable, []string(nil)
+	var step string
 	for range i.Endpoints {
 		a := <-answers
 		if a.err == nil {
@@ -68,10 +73,27 @@ func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bun
 		if errors.As(a.err, new(unverifiedError)) {
 			kind = ErrOtherCluster
 		}
-		causes = append(causes, a.addr+": "+a.err.Error())
+		cause := a.err.Error()
+		if proxied, is := errors.AsType[*egress.Error](a.err); is {
+			cause, step = proxied.Cause(), proxied.NextStep()
+		}
+		causes = append(causes, a.addr+": "+cause)
 	}
 	slices.Sort(causes)
-	return "", nil, fmt.Errorf("%w: %s", kind, strings.Join(causes, "; "))
+	return "", nil, searchError{fmt.Errorf("%w: %s", kind, strings.Join(causes, "; ")), step}
+}
+
+type searchError struct {
+	error
+	proxyStep string
+}
+
+func (e searchError) Unwrap() error { return e.error }
+
+// ProxyStep returns the next step if Trust failed at a proxy, and otherwise "".
+func ProxyStep(err error) string {
+	failed, _ := errors.AsType[searchError](err)
+	return failed.proxyStep
 }
 
 // unverifiedError says that something answers, and why it is not trusted.
@@ -115,11 +137,6 @@ func authorities(ctx context.Context, addr string, dial Dialer, config *tls.Conf
 // Call runs call on a new connection to one node. If no connection comes about, it returns the cause in place of
 // gRPC's summary.
 func Call(addr string, dial Dialer, config *tls.Config, call func(wirepb.EnrollmentClient) error) error {
-	if dial == nil {
-		dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
-		}
-	}
 	var cause atomic.Pointer[error]
 	conn, err := grpc.NewClient("passthrough:///"+url.PathEscape(addr), grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswerBytes)),
@@ -129,7 +146,9 @@ func Call(addr string, dial Dialer, config *tls.Config, call func(wirepb.Enrollm
 		})),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := dial(ctx, addr)
-			if failed, is := errors.AsType[*net.OpError](err); is {
+			if errors.As(err, new(*egress.Error)) {
+				cause.Store(&err)
+			} else if failed, is := errors.AsType[*net.OpError](err); is {
 				cause.Store(&failed.Err)
 			}
 			return conn, err

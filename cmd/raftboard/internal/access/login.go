@@ -78,7 +78,7 @@ func (a *app) login(ctx context.Context, login invite.Invitation) error {
 	bundle, err := login.Trust(ctx, nil)
 	if errors.Is(err, invite.ErrUnreachable) {
 		return &exitcode.Error{Status: exitcode.Unavailable, Msg: err.Error(),
-			Hint: "check that the nodes run; if this machine reaches them at another address, add --endpoints HOST:PORT"}
+			Hint: cmp.Or(invite.ProxyStep(err), "check that the nodes run; if this machine reaches them at another address, add --endpoints HOST:PORT")}
 	}
 	if err != nil {
 		return exitcode.Usagef("check the address, or ask an operator for a new string; a proxy that ends TLS needs a token instead (docs/proxy.md)", "%v", err)

@@ -14,6 +14,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/egress"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -24,6 +25,7 @@ type Remote struct {
 	g       *Globals
 	console *Console
 	version string
+	dialer  egress.Dialer
 
 	stopFollowing func() // see followMembers
 }
@@ -74,6 +76,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	cfg := client.DefaultConfig()
 	cfg.Endpoints, cfg.As, cfg.User, cfg.Timeout = rem.g.Endpoints, rem.g.As, name, rem.g.Timeout
 	cfg.Token, cfg.TokenFile = rem.g.Token, rem.g.TokenFile
+	cfg.Dialer = rem.dialer.Dial
 	cfg.NoLeader = min(noLeader, cfg.Timeout)
 	if wait := rem.g.leaderWait; wait < 0 {
 		return client.Config{}, exitcode.Usagef("--leader-wait 1m", "--leader-wait %v is negative", wait)
@@ -130,18 +133,18 @@ func (rem *Remote) Me(ctx context.Context) (string, error) {
 
 // Listens tells whether any of the endpoints accepts a connection.
 func Listens(ctx context.Context, endpoints []string) bool {
-	return slices.Contains(dialAll(ctx, endpoints), nil)
+	return slices.Contains(dialAll(ctx, new(egress.Dialer), endpoints), nil)
 }
 
 // dialAll tries every endpoint at once and is content with one.
-func dialAll(ctx context.Context, endpoints []string) []error {
+func dialAll(ctx context.Context, dialer *egress.Dialer, endpoints []string) []error {
 	ctx, cancel := context.WithTimeout(ctx, connectWithin)
 	defer cancel()
 	causes := make([]error, len(endpoints))
 	var tries sync.WaitGroup
 	for i, addr := range endpoints {
 		tries.Go(func() {
-			c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+			c, err := dialer.Dial(ctx, addr)
 			if err == nil {
 				_ = c.Close()
 				cancel() // one is enough
@@ -156,7 +159,7 @@ func dialAll(ctx context.Context, endpoints []string) []error {
 // reach explains why no endpoint accepts a connection, or returns nil if one does.
 func (rem *Remote) reach(ctx context.Context) error {
 	endpoints := rem.g.Endpoints
-	causes := dialAll(ctx, endpoints)
+	causes := dialAll(ctx, &rem.dialer, endpoints)
 	var list []string
 	for i, err := range causes {
 		if err == nil {
@@ -178,11 +181,17 @@ func (rem *Remote) reach(ctx context.Context) error {
 		hint = "a sandbox or firewall probably blocks this command's network: use raftboard's MCP tools, or allow the network " +
 			"(in Codex: --sandbox workspace-write -c sandbox_workspace_write.network_access=true)"
 	}
+	if proxied, is := errors.AsType[*egress.Error](errors.Join(causes...)); is && os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") == "" {
+		hint = proxied.NextStep()
+	}
 	return unreachable{&exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}}
 }
 
 // cause shortens what the network said to what differs.
 func cause(err error) string {
+	if proxied, is := errors.AsType[*egress.Error](err); is {
+		return proxied.Cause()
+	}
 	var op *net.OpError
 	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &op) && op.Timeout() {
 		return fmt.Sprintf("no answer within %v", connectWithin)

@@ -87,11 +87,12 @@ func (g *Globals) nameOnlyOwnNode(cfg *client.Config) (err error) {
 	if i := slices.Index(cfg.Endpoints, own.Endpoint); i >= 0 {
 		cfg.Endpoints = slices.Replace(slices.Clone(cfg.Endpoints), i, i+1, alias)
 	}
+	dial := cfg.Dialer
 	cfg.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
 		if addr == alias {
 			addr = own.Endpoint
 		}
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		return dial(ctx, addr)
 	}
 	unnamed := *g
 	unnamed.serverName = ""

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"raftboard/internal/egress"
 )
 
 const (
@@ -18,12 +20,12 @@ const (
 
 // bridgeVariables lists what the global flags read and what a worker sets, for hosts that pass on only named variables.
 func bridgeVariables() []string {
-	return []string{tokenVariable, "RAFTBOARD_TOKEN_FILE", "RAFTBOARD_CACERT", "RAFTBOARD_CERT", "RAFTBOARD_KEY_FILE", "RAFTBOARD_SERVER_NAME",
+	return append([]string{tokenVariable, "RAFTBOARD_TOKEN_FILE", "RAFTBOARD_CACERT", "RAFTBOARD_CERT", "RAFTBOARD_KEY_FILE", "RAFTBOARD_SERVER_NAME",
 		"RAFTBOARD_ENDPOINTS", "RAFTBOARD_URL", "RAFTBOARD_BOARD", "RAFTBOARD_INCARNATION", "RAFTBOARD_AS", "RAFTBOARD_TIMEOUT", "RAFTBOARD_LEADER_WAIT",
 		"RAFTBOARD_LOOP", "RAFTBOARD_KEY", "RAFTBOARD_LEASE", "RAFTBOARD_GENERATION", "RAFTBOARD_ATTEMPT", "RAFTBOARD_NEEDS_FILE",
 		noteVariable, "RAFTBOARD_EARLIER_RESULT", "RAFTBOARD_EARLIER_INPUT", "RAFTBOARD_RELEASE_PARKS",
 		"RAFTBOARD_REQUIRE_FINISH", "RAFTBOARD_PROFILE", "RAFTBOARD_PROFILE_PIN",
-		"RAFTBOARD_CONFIG_DIR", "XDG_CONFIG_HOME"}
+		"RAFTBOARD_CONFIG_DIR", "XDG_CONFIG_HOME"}, egress.Variables()...)
 }
 
 // Host is a program that runs agents.

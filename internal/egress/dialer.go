@@ -1,0 +1,121 @@
+package egress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	usualHeadStart = 200 * time.Millisecond
+	// LongHeadStart is enough for a direct connection to the farthest node.
+	LongHeadStart = 750 * time.Millisecond
+	// raceTime lets TCP send its first packet three times.
+	raceTime = 4 * time.Second
+)
+
+// A Dialer remembers which addresses it reaches directly. The zero value is ready for use.
+type Dialer struct {
+	// HeadStart is how long a direct connection to a new address may take before the proxy is asked too. Zero is 200 ms.
+	HeadStart time.Duration
+
+	reached sync.Map                                                 // by address: whether the last direct attempt succeeded
+	network func(ctx context.Context, addr string) (net.Conn, error) // nil is TCP
+}
+
+type attempt struct {
+	conn net.Conn
+	err  error
+}
+
+// Dial returns a *net.TCPConn, unless it goes through a proxy that itself speaks TLS. If it has asked a proxy in vain,
+// the error is an *Error.
+func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	via := proxyFor(addr)
+	if via == nil {
+		return d.open(ctx, addr)
+	}
+	ctx, cancel := context.WithTimeout(ctx, raceTime)
+	defer cancel()
+	headStart := cmp.Or(d.HeadStart, usualHeadStart)
+	reached, known := d.reached.LoadOrStore(addr, false)
+	if reached.(bool) {
+		headStart = LongHeadStart
+	} else if known {
+		headStart = 0
+	}
+	askProxy := time.After(headStart)
+	direct := start(ctx, func() (net.Conn, error) { return d.openDirectly(ctx, addr) })
+	var tunnel <-chan attempt
+	failure := &Error{proxy: via, addr: addr}
+	for failure.direct == nil || failure.tunnel == nil {
+		select {
+		case <-askProxy:
+			tunnel = start(ctx, func() (net.Conn, error) { return via.tunnel(ctx, addr, d.open) })
+		case a := <-direct:
+			// A node that was reached directly has most likely stopped, and a proxy that hangs must not delay the failover.
+			if a.err == nil || tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
+				return a.conn, a.err
+			}
+			if failure.direct = a.err; tunnel == nil {
+				askProxy = time.After(0)
+			}
+		case a := <-tunnel:
+			if a.err == nil {
+				return a.conn, nil
+			}
+			failure.tunnel = a.err
+		case <-ctx.Done():
+			if tunnel == nil {
+				return nil, ctx.Err()
+			}
+			failure.direct, failure.tunnel = cmp.Or(failure.direct, ctx.Err()), cmp.Or(failure.tunnel, ctx.Err())
+		}
+	}
+	return nil, failure
+}
+
+// openDirectly goes on after the proxy has won. Some proxies grant every tunnel and then block or intercept it, so the
+// next Dial must know that there is a direct way.
+func (d *Dialer) openDirectly(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), raceTime)
+	defer cancel()
+	conn, err := d.open(ctx, addr)
+	d.reached.Store(addr, err == nil)
+	return conn, err
+}
+
+func (d *Dialer) open(ctx context.Context, addr string) (net.Conn, error) {
+	if d.network != nil {
+		return d.network(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// start connects in the background, and closes a connection that nobody has taken when ctx ends.
+func start(ctx context.Context, connect func() (net.Conn, error)) <-chan attempt {
+	done := make(chan attempt)
+	go func() {
+		conn, err := connect()
+		select {
+		case done <- attempt{conn, err}:
+		case <-ctx.Done():
+			if err == nil {
+				_ = conn.Close()
+			}
+		}
+	}()
+	return done
+}
+
+// failedOnLoopback recognises other names for this machine than localhost.
+func failedOnLoopback(err error) bool {
+	if op, is := errors.AsType[*net.OpError](err); is {
+		addr, is := op.Addr.(*net.TCPAddr)
+		return is && addr.IP.IsLoopback()
+	}
+	return false
+}
