@@ -3,6 +3,7 @@
 //	go run -C cmd/peerbench . --rounds 5
 //	go run -C cmd/peerbench . --peers nats-sync,nats --workloads set,queue --callers 256 -o json >/tmp/nats.json
 //	go run -C cmd/peerbench . --workloads work,work-command
+//	go run -C cmd/peerbench . --rtt 80ms
 //	go run -C cmd/peerbench . --from /tmp/nats.json --chart /tmp/nats.svg
 //
 // One figure says little: the same machine differs by a fifth from one minute to the next. So the
@@ -23,6 +24,10 @@
 // A primary streams to two standbys, and a commit waits until one of them has synced it. Each server has
 // 1 GB of shared buffers. River's client has the settings of River's own benchmark, and a pool of
 // --connections. If peerbench runs as root, Postgres runs as the user nobody.
+//
+// With --rtt, which needs root, the nodes of raftboard, etcd and NATS run in three network namespaces, and every
+// packet between those is delayed. The callers connect to each system's leader without delay, and the report also gives
+// the median latency in round trips. NATS has no row for get, because it answers a read without asking a majority.
 //
 // # What the peers do
 //
@@ -47,5 +52,5 @@
 // The files: contest.go says which work is compared with which, and rounds.go takes turns. raftboard.go,
 // etcd*.go, nats*.go, and river.go with postgres.go are the systems. failover.go and restart.go break
 // leaders. httpwork.go and streams.go measure the HTTP port, and xargs.go commands. report.go prints, and
-// chart.go draws.
+// chart.go draws. sites.go puts distance between the nodes.
 package main

@@ -32,7 +32,7 @@ type etcdNode struct {
 var errNoLeader = errors.New("no leader is known")
 
 // startEtcd gives the nodes what a cluster needs and leaves all else as it comes.
-func startEtcd(ctx context.Context, binary, home string, connections int, atLeader bool) (_ *etcd, err error) {
+func startEtcd(ctx context.Context, binary, home string, where site, connections int, atLeader bool) (_ *etcd, err error) {
 	e := &etcd{connections: connections, atLeader: atLeader}
 	defer func() {
 		if err != nil {
@@ -43,17 +43,18 @@ func startEtcd(ctx context.Context, binary, home string, connections int, atLead
 	if err != nil {
 		return nil, err
 	}
-	at := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", ports[i]) }
 	var members []string
 	for i := range 3 {
-		n := &etcdNode{process: process{name: fmt.Sprintf("etcd-%d", i+1), home: home}, client: at(2 * i), peer: at(2*i + 1)}
+		host, enter := where(i)
+		at := func(i int) string { return fmt.Sprintf("http://%s:%d", host, ports[i]) }
+		n := &etcdNode{process: process{name: fmt.Sprintf("etcd-%d", i+1), home: home, command: enter}, client: at(2 * i), peer: at(2*i + 1)}
 		e.nodes, members = append(e.nodes, n), append(members, n.name+"="+n.peer)
 	}
 	for _, n := range e.nodes {
-		n.command = []string{binary, "--name", n.name, "--data-dir", filepath.Join(home, n.name),
+		n.command = append(n.command, binary, "--name", n.name, "--data-dir", filepath.Join(home, n.name),
 			"--listen-client-urls", n.client, "--advertise-client-urls", n.client,
 			"--listen-peer-urls", n.peer, "--initial-advertise-peer-urls", n.peer,
-			"--initial-cluster", strings.Join(members, ","), "--initial-cluster-state", "new"}
+			"--initial-cluster", strings.Join(members, ","), "--initial-cluster-state", "new")
 		if err := n.start(); err != nil {
 			return nil, err
 		}

@@ -73,6 +73,7 @@ func parse() (s settings, err error) {
 	flag.StringVar(&s.postgres, "postgres", "", "the directory with initdb and postgres, for River (default: the PATH, then "+debianPostgres+")")
 	flag.DurationVar(&s.riverCooldown, "river-cooldown", riverCooldown, "River's FetchCooldown")
 	flag.BoolVar(&s.etcdAtLeader, "etcd-at-leader", false, "connect etcd's callers to its leader only (default: to all nodes, as its client does)")
+	flag.DurationVar(&s.rtt, "rtt", 0, "the round trip between any two nodes, such as 80ms; it needs root, and measures set and get with 1, 16 and 256 callers by default")
 	flag.StringVar(&s.chart, "chart", "", "also draw the ratios into this SVG file")
 	flag.Func("from", "measure nothing, and report these saved outputs of -o json, with commas between; later rows replace earlier ones", func(paths string) error {
 		s.from = append(s.from, strings.Split(paths, ",")...)
@@ -85,6 +86,17 @@ func parse() (s settings, err error) {
 		return nil
 	})
 	flag.Parse()
+	chosen := list != flag.Lookup("workloads").DefValue
+	if s.rtt > 0 {
+		given := map[string]bool{}
+		flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
+		if !given["callers"] {
+			callers = "1,16,256"
+		}
+		if !given["workloads"] {
+			list = set + "," + get
+		}
+	}
 	s.json, s.workloads = format == "json", strings.Split(list, ",")
 	for _, text := range strings.Split(callers, ",") {
 		n, err := strconv.Atoi(text)
@@ -104,7 +116,7 @@ func parse() (s settings, err error) {
 			return s, fmt.Errorf("--peers: %q is none of %s", p, strings.Join(peers(), ", "))
 		}
 	}
-	if list != flag.Lookup("workloads").DefValue {
+	if chosen {
 		for _, w := range s.workloads {
 			if !slices.ContainsFunc(s.plan(), func(r *result) bool { return r.workload == w }) {
 				return s, fmt.Errorf("--workloads: %s is not compared with any of --peers %s", w, against)
@@ -112,6 +124,14 @@ func parse() (s settings, err error) {
 		}
 	}
 	switch {
+	case s.rtt < 0 || s.rtt > time.Second:
+		return s, fmt.Errorf("--rtt %v: give a time from 0 to 1s", s.rtt)
+	case s.rtt > 0 && slices.ContainsFunc(s.plan(), func(r *result) bool { return r.peer == riverPeer || r.peer == xargsPeer }):
+		return s, errors.New("--rtt delays only raftboard, etcd and NATS: leave work and work-command out of --workloads")
+	case s.rtt > 0 && len(s.plan()) == 0:
+		return s, errors.New("--rtt delays only raftboard, etcd and NATS: name etcd, nats-sync or nats in --peers")
+	case s.rtt > 0 && os.Geteuid() != 0:
+		return s, errors.New("--rtt creates network namespaces: run peerbench as root")
 	case s.longRounds < 1 || s.longDuration <= 0:
 		return s, errors.New("--long-rounds and --long-duration must be above zero")
 	case s.items < 1 || s.commands < 1:
@@ -210,6 +230,16 @@ func (r *runner) measure(ctx context.Context, home string, s settings) (err erro
 	if err := r.build(ctx, home, needed, &s); err != nil {
 		return err
 	}
+	where := onLoopback
+	if s.rtt > 0 {
+		if os.Getenv(isolatedVariable) == "" {
+			return s.runIsolated(ctx, home)
+		}
+		s.nodeFlags = append(s.nodeFlags, "--unsafe-no-auth-on-network") // nobody else can reach these namespaces
+		if where, err = farSites(s.rtt); err != nil {
+			return err
+		}
+	}
 	defer func() {
 		for _, one := range r.systems {
 			err = errors.Join(err, one.close())
@@ -217,7 +247,7 @@ func (r *runner) measure(ctx context.Context, home string, s settings) (err erro
 	}()
 	for _, name := range needed {
 		r.progress("starting %s", name)
-		started, err := s.start(ctx, name, filepath.Join(home, name))
+		started, err := s.start(ctx, name, filepath.Join(home, name), where)
 		if err != nil {
 			return err
 		}
@@ -226,22 +256,22 @@ func (r *runner) measure(ctx context.Context, home string, s settings) (err erro
 	return r.run(ctx)
 }
 
-func (s settings) start(ctx context.Context, name, home string) (system, error) {
+func (s settings) start(ctx context.Context, name, home string, where site) (system, error) {
 	if err := os.Mkdir(home, 0o700); err != nil {
 		return nil, err
 	}
 	switch name {
 	case raftboard:
-		return startBoard(ctx, s.raftboard, home, s.connections, s.nodeFlags)
+		return startBoard(ctx, s.raftboard, home, where, s.connections, s.rtt > 0, s.nodeFlags)
 	case etcdPeer:
-		return startEtcd(ctx, s.etcd, home, s.connections, s.etcdAtLeader)
+		return startEtcd(ctx, s.etcd, home, where, s.connections, s.etcdAtLeader || s.rtt > 0)
 	case riverPeer:
 		c, err := startPostgres(ctx, s.postgres, home)
 		return &riverQueue{postgresCluster: c, connections: s.connections, cooldown: s.riverCooldown}, err
 	case xargsPeer:
 		return xargs{home}, nil
 	}
-	return startNATS(ctx, s.nats, home, s.connections, name == natsSync)
+	return startNATS(ctx, s.nats, home, where, s.connections, name == natsSync)
 }
 
 func (s settings) report(rows []row) error {

@@ -24,7 +24,7 @@ type natsNode struct {
 }
 
 // startNATS gives the servers what a cluster needs. Apart from the sync, all else is left as it comes.
-func startNATS(ctx context.Context, binary, home string, connections int, syncAlways bool) (_ *natsCluster, err error) {
+func startNATS(ctx context.Context, binary, home string, where site, connections int, syncAlways bool) (_ *natsCluster, err error) {
 	c := &natsCluster{connections: connections}
 	defer func() {
 		if err != nil {
@@ -35,7 +35,10 @@ func startNATS(ctx context.Context, binary, home string, connections int, syncAl
 	if err != nil {
 		return nil, err
 	}
-	at := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
+	at := func(i int) string {
+		host, _ := where(i % 3)
+		return fmt.Sprintf("%s:%d", host, ports[i])
+	}
 	sync := ""
 	if syncAlways {
 		sync = ", sync_interval: always"
@@ -43,7 +46,8 @@ func startNATS(ctx context.Context, binary, home string, connections int, syncAl
 	for i := range 3 {
 		name := fmt.Sprintf("nats-%d", i+1)
 		file := filepath.Join(home, name+".conf")
-		n := &natsNode{process: process{name: name, home: home, command: []string{binary, "--config", file}}, client: at(3 + i), monitor: at(6 + i)}
+		_, enter := where(i)
+		n := &natsNode{process: process{name: name, home: home, command: append(enter, binary, "--config", file)}, client: at(3 + i), monitor: at(6 + i)}
 		c.nodes = append(c.nodes, n)
 		config := fmt.Appendf(nil, `server_name: %q
 listen: %q

@@ -19,11 +19,12 @@ type board struct {
 	cluster     *localcluster.Cluster
 	binary      string
 	connections int
+	atLeader    bool // callers connect to the leader only
 }
 
-func startBoard(ctx context.Context, binary, home string, connections int, flags []string) (*board, error) {
+func startBoard(ctx context.Context, binary, home string, where site, connections int, atLeader bool, flags []string) (*board, error) {
 	c, err := localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: home, Nodes: 3, As: principal, Flags: flags, HTTP: true,
-		Say: func(string, string) {}})
+		Site: where, Say: func(string, string) {}})
 	if err == nil {
 		err = c.AwaitLevel(ctx)
 	}
@@ -31,7 +32,7 @@ func startBoard(ctx context.Context, binary, home string, connections int, flags
 		c.Close()
 		return nil, err
 	}
-	return &board{cluster: c, binary: binary, connections: connections}, nil
+	return &board{cluster: c, binary: binary, connections: connections, atLeader: atLeader}, nil
 }
 
 func (b *board) pids() (out []int) {
@@ -53,7 +54,11 @@ func (b *board) open(ctx context.Context, callers int) (place, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := bench.OpenBoard(ctx, bench.Target{Endpoints: b.cluster.Endpoints(0), As: principal, Connections: b.connections,
+	endpoints := b.cluster.Endpoints(0)
+	if b.atLeader {
+		endpoints = []string{leader.GRPC}
+	}
+	own, err := bench.OpenBoard(ctx, bench.Target{Endpoints: endpoints, As: principal, Connections: b.connections,
 		Callers: callers, Size: valueSize})
 	return boardPlace{own, b.cluster, b.binary, leader, newHTTPClient(callers), callers}, err
 }

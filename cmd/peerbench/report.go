@@ -35,6 +35,10 @@ type row struct {
 	Seconds      float64  `json:"seconds,omitempty"` // of the measured window
 	Writes       int      `json:"writes,omitempty"`  // before a restart
 	Items        int      `json:"items,omitempty"`   // of work and work-command
+
+	RTT            float64 `json:"rtt_ms,omitempty"` // between the nodes
+	RaftboardTrips float64 `json:"raftboard_p50_round_trips,omitempty"`
+	PeerTrips      float64 `json:"peer_p50_round_trips,omitempty"`
 }
 
 // timed tells whether the ratio is one of times, where less is better.
@@ -54,6 +58,7 @@ func median(values []float64) float64 {
 
 func (r *result) row() row {
 	out := row{Workload: r.name(), Peer: r.peer, Callers: r.callers, Rounds: len(r.pairs), Dropped: r.dropped, Failures: r.failures, Baseline: baseline(r.workload)}
+	out.RTT = r.rtt.Seconds() * 1000
 	if len(r.pairs) == 0 {
 		return out
 	}
@@ -84,6 +89,9 @@ func (r *result) row() row {
 			break // an item's latency is its place in the backlog
 		}
 		out.RaftboardP50, out.PeerP50 = of(delay(0, 50)), of(delay(1, 50))
+		if r.rtt > 0 {
+			out.RaftboardTrips, out.PeerTrips = hundredths(out.RaftboardP50/out.RTT), hundredths(out.PeerP50/out.RTT)
+		}
 		out.P50Ratio = of(func(p pair) float64 { return delay(0, 50)(p) / delay(1, 50)(p) })
 		out.P99Ratio = of(func(p pair) float64 { return delay(0, 99)(p) / delay(1, 99)(p) })
 	}
@@ -141,6 +149,10 @@ func printTable(w io.Writer, rows []row) error {
 				half = fmt.Sprintf("%.2f ×", r.P50Ratio)
 				ours = fmt.Sprintf("%.0f/s, p50 %.1f ms", r.RaftboardOps, r.RaftboardP50)
 				theirs = fmt.Sprintf("%.0f/s, p50 %.1f ms", r.PeerOps, r.PeerP50)
+				if r.RTT > 0 {
+					ours += fmt.Sprintf(" = %.2f round trips", r.RaftboardTrips)
+					theirs += fmt.Sprintf(" = %.2f round trips", r.PeerTrips)
+				}
 			}
 		}
 		peer := r.Peer

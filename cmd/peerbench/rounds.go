@@ -27,7 +27,8 @@ type options struct {
 	duration     time.Duration
 	longRounds   int // of set-long
 	longDuration time.Duration
-	foreign      float64 // how much of the processors others may take while one side is measured
+	rtt          time.Duration // between any two nodes; 0 is loopback
+	foreign      float64       // how much of the processors others may take while one side is measured
 }
 
 // runner lets the systems do the same work in turn.
@@ -42,6 +43,7 @@ type runner struct {
 type result struct {
 	contest
 	callers  int
+	rtt      time.Duration
 	pairs    []pair
 	dropped  int      // rounds in which others took the processor
 	failures []string // rounds that had errors
@@ -65,7 +67,7 @@ func (o options) plan() (results []*result) {
 	for _, c := range contests() {
 		if slices.Contains(o.workloads, c.workload) && (c.peer == raftboard || slices.Contains(o.peers, c.peer)) {
 			for _, callers := range o.callersOf(c.workload) {
-				results = append(results, &result{contest: c, callers: callers})
+				results = append(results, &result{contest: c, callers: callers, rtt: o.rtt})
 			}
 		}
 	}

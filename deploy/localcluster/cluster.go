@@ -28,6 +28,9 @@ type Options struct {
 	As     string                 // who Cluster.Client is
 	Say    func(who, what string) // hears what happens to the nodes
 	HTTP   bool                   // the nodes also serve HTTP and MCP
+
+	// Site gives a node's address, and a command such as nsenter that runs a program there. If it is nil, all use loopback.
+	Site func(node int) (host string, enter []string)
 }
 
 // Times and bounds of what is done to nodes.
@@ -61,6 +64,9 @@ type Node struct {
 // Start starts the nodes and waits until all of them are voters of one cluster with a leader. A
 // Cluster is returned with an error too, to be closed.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
+	if o.Site == nil {
+		o.Site = func(int) (string, []string) { return "127.0.0.1", nil }
+	}
 	c := &Cluster{o: o}
 	if err := platform.CheckNodeSupport(); err != nil {
 		return c, err
@@ -71,8 +77,9 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return c, err
 	}
-	at := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	for i := range o.Nodes {
+		host, _ := o.Site(i)
+		at := func(i int) string { return fmt.Sprintf("%s:%d", host, ports[i]) }
 		c.Nodes = append(c.Nodes, &Node{Name: fmt.Sprintf("node-%d", i+1), GRPC: at(3 * i), Raft: at(3*i + 1), Admin: at(3*i + 2)})
 		if o.HTTP {
 			c.Nodes[i].HTTP = at(3*o.Nodes + i)
@@ -132,7 +139,9 @@ func (c *Cluster) start(n *Node) error {
 	if n.HTTP != "" {
 		args = append(args, "--http-addr", n.HTTP)
 	}
-	p, err := Spawn(c.o.Binary, c.o.Dir, n.Name, append(args, c.o.Flags...)...)
+	_, enter := c.o.Site(slices.Index(c.Nodes, n))
+	command := slices.Concat(enter, []string{c.o.Binary}, args, c.o.Flags)
+	p, err := Spawn(command[0], c.o.Dir, n.Name, command[1:]...)
 	if err == nil {
 		n.Process = p
 	}

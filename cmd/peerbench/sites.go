@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"raftboard/internal/wan"
+)
+
+// site tells where a node runs: its address, and the command that starts a program there.
+type site func(node int) (host string, enter []string)
+
+func onLoopback(int) (string, []string) { return "127.0.0.1", nil }
+
+// isolatedVariable tells the process that runIsolated starts that it has a network namespace of its own.
+const isolatedVariable = "PEERBENCH_ISOLATED"
+
+// runIsolated repeats this command in a new network namespace, so that the machine's own routes stay as they are.
+func (s settings) runIsolated(ctx context.Context, home string) error {
+	// The namespace has no way to download modules, so it gets the finished binaries.
+	args := append(os.Args[1:], "--dir", home, "--raftboard", s.raftboard, "--etcd", s.etcd, "--nats", s.nats)
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", args...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), isolatedVariable+"=1"), os.Stdout, os.Stderr
+	cmd.SysProcAttr = inNewNamespace()
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	return cmd.Run()
+}
+
+func inNewNamespace() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+}
+
+// farSites makes three network namespaces that are rtt apart, and that last as long as this process. The callers
+// reach each without delay, so they are beside whichever node leads.
+func farSites(rtt time.Duration) (site, error) {
+	const callers = 3 // their host comes after those of the nodes
+	network := wan.New(func(from, to int) wan.Shape {
+		if from == callers || to == callers {
+			return wan.Shape{}
+		}
+		return wan.Shape{Delay: rtt / 2}
+	})
+	var pids []int
+	for range callers {
+		holder := exec.Command("sleep", "infinity")
+		holder.SysProcAttr = inNewNamespace()
+		if err := holder.Start(); err != nil {
+			return nil, err
+		}
+		pids = append(pids, holder.Process.Pid)
+	}
+	pids = append(pids, os.Getpid())
+	address := func(host int) string { return fmt.Sprintf("10.79.0.%d", host+1) }
+	namespace := func(host int) string { return fmt.Sprintf("/proc/%d/ns/net", pids[host]) }
+	for host := range pids {
+		if err := network.Attach(namespace(host), address(host)); err != nil {
+			return nil, errors.Join(err, network.Close())
+		}
+	}
+	return func(node int) (string, []string) {
+		return address(node), []string{"nsenter", "--net=" + namespace(node)}
+	}, nil
+}

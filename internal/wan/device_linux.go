@@ -1,0 +1,45 @@
+package wan
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+const deviceName = "wan0"
+
+// openDevice creates a TUN device, which lasts until its file is closed.
+func openDevice(namespace string) (*os.File, error) {
+	// The kernel picks a free name here, and the device gets its real one when it moves.
+	request, err := unix.NewIfreq("newwan%d")
+	if err != nil {
+		return nil, err
+	}
+	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err == nil {
+		err = ip("/proc/self/ns/net", "link set %s netns %s name %s", request.Name(), namespace, deviceName)
+	}
+	if err != nil {
+		return nil, errors.Join(err, unix.Close(fd))
+	}
+	return os.NewFile(uintptr(fd), deviceName), nil
+}
+
+// ip runs commands of ip, one on each line, in a namespace.
+func ip(namespace, format string, args ...any) error {
+	commands := fmt.Sprintf(format, args...)
+	cmd := exec.Command("nsenter", "--net="+namespace, "ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(commands)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %q: %w: %s", commands, err, out)
+	}
+	return nil
+}
