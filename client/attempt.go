@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/stepkey"
+	"raftboard/internal/transfer"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -311,7 +312,7 @@ func (e explained) Unwrap() error { return e.kind }
 
 // record reads the board's record of a leased key. It returns nil if no answer comes soon.
 func (l *Lease) record(ctx context.Context) *boardpb.Lease {
-	ctx, cancel := context.WithTimeout(ctx, partingTime)
+	ctx, cancel := transfer.WithTimeout(ctx, partingTime)
 	defer cancel()
 	got, _, err := l.loop.b.Get(ctx, l.Key(), ReadOptions{})
 	if !errors.Is(err, ErrNotFound) {

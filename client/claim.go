@@ -229,6 +229,7 @@ func (l *Loop) adopt(work context.Context, cmd *boardpb.Command, ans answer) (le
 	for _, g := range granted(cmd, ans.result) {
 		leases = append(leases, l.grant(work, cmd, g, ans.sentAt))
 	}
+	l.c.claims.note(leases)
 	return leases
 }
 

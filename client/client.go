@@ -47,7 +47,8 @@ type Config struct {
 	TLS func() (*tls.Config, error)
 	// Dialer opens connections; nil is TCP, through the proxy of HTTPS_PROXY if a node cannot be reached directly.
 	Dialer func(ctx context.Context, addr string) (net.Conn, error)
-	// Timeout bounds a call whose context has no deadline.
+	// Timeout bounds a call whose context has no deadline. It does not count the time for which
+	// a slow connection is busy moving data.
 	Timeout time.Duration
 	// NoLeader is how long such a call goes on asking while every node it asks is
 	// unreachable or knows no leader. It is shorter than Timeout, because then nothing
@@ -123,6 +124,7 @@ type Client struct {
 	routes     *router
 	keeper     *keeper
 	lanes      *lanes
+	claims     claimWindow
 	phaseWaits turn // has maxPhaseWaits places
 	sleptSince func(time.Time) time.Duration
 

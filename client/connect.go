@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/transfer"
 )
 
 // headStart is how long the chosen endpoint connects alone before the others are tried beside it.
@@ -87,7 +88,7 @@ func (c *Client) withCallTimeout(ctx context.Context) (context.Context, context.
 	if _, own := ctx.Deadline(); own {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, c.cfg.Timeout)
+	return transfer.WithTimeout(ctx, c.cfg.Timeout)
 }
 
 // withCallLimits gives an operation outside a session the time that a call has: the deadline of

@@ -13,11 +13,13 @@ import (
 	"raftboard/internal/concurrent"
 	"raftboard/internal/partway"
 	"raftboard/internal/planted"
+	"raftboard/internal/transfer"
 	wirepb "raftboard/transport/pb"
 )
 
 // firstTry bounds the first try of a call; each further try may take twice as long, so
-// that a slow cluster is not asked for ever at a pace it cannot keep.
+// that a slow cluster is not asked for ever at a pace it cannot keep. A try lasts longer while its
+// connection makes progress.
 const firstTry = 2 * time.Second
 
 // shortestTry is what even a nearly spent call gives a node to answer.
@@ -47,7 +49,8 @@ type answer struct {
 	led    bool          // the node named a leader
 	leases []*Lease      // made of what the result grants; loop.go fills it in
 
-	uncertain bool // an earlier try may have been done
+	excused   time.Duration // for how long the try outlasted its time, because its connection made progress
+	uncertain bool          // an earlier try may have been done
 }
 
 // verdict is what one try came to.
@@ -106,7 +109,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	for n := 0; ; n++ {
 		if n == 1 && !own { // the first try has less time than the call and needs no timer for it
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithDeadline(ctx, until)
+			ctx, cancel = transfer.WithTimeout(ctx, time.Until(until))
 			defer cancel()
 		}
 		if err := c.mayTry(ctx); err != nil {
@@ -146,7 +149,12 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			ans.uncertain = proposed == boardpb.Proposed_PROPOSED_UNKNOWN
 			return ans, err
 		}
-		last = ans
+		last, start = ans, start.Add(ans.excused)
+		if moved, bounded := ctx.Deadline(); bounded {
+			until = moved
+		} else {
+			until = until.Add(ans.excused)
+		}
 		if v == unknown && req.read == nil {
 			lost = ans.from + ": " + cmp.Or(ans.result.GetMessage(), fmt.Sprint(err))
 			if !planted.Bug("M13") { // the bug: what nobody knows is reported as not done
@@ -246,9 +254,12 @@ func (c *Client) tryReachable(ctx context.Context, ep *endpoint, d time.Duration
 }
 
 // try asks this endpoint once, within d.
-func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answer, verdict, error) {
+func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (ans answer, _ verdict, err error) {
 	began := time.Now()
-	s, err := e.session(ctx, d)
+	s := e.expressFor(req)
+	if s == nil {
+		s, err = e.session(ctx, d)
+	}
 	if err != nil {
 		switch {
 		case ctx.Err() != nil: // the caller left: no blame on the node
@@ -259,7 +270,9 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 		}
 		return answer{}, notDone, err
 	}
-	resp, at, sent, err := s.call(ctx, d-time.Since(began), req.onSession(d), req.held, req.repeat)
+	limit := tryLimit{Call: s.meter.Begin(len(req.encoded)), timeout: d - time.Since(began)}
+	defer func() { limit.End(); ans.excused = limit.excused }()
+	resp, at, sent, err := s.call(ctx, &limit, req.onSession(d), req.held, req.repeat)
 	if err == nil {
 		ans, v := e.judge(req, resp)
 		if ans.result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED && e.c.tokens().replaced(s.token, &Error{Result: ans.result}) {
@@ -292,6 +305,26 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 		return answer{}, unknown, err
 	}
 	return answer{}, notDone, err
+}
+
+// tryLimit decides when a try on a session is over.
+type tryLimit struct {
+	transfer.Call
+	timeout, excused time.Duration
+}
+
+// extend sets the try's timer again if the link to the node, or that from the node to its leader, is making progress.
+func (l *tryLimit) extend(ctx context.Context, s *session, timer *time.Timer) bool {
+	s.mu.Lock()
+	forwarding := time.Since(s.forwardingAt) < firstTry
+	s.mu.Unlock()
+	if !forwarding && !l.Progressing(l.timeout, s.ep.alive()) {
+		return false
+	}
+	l.excused += transfer.Step
+	transfer.Excuse(ctx)
+	timer.Reset(transfer.Step)
+	return true
 }
 
 var errSilent = errors.New("took the call and did not answer in time")

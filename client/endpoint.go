@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
+	"raftboard/internal/transfer"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )
@@ -22,6 +23,10 @@ import (
 // connectTimeout bounds one attempt to reach a node. It is far below the time of a call,
 // so that an address which swallows packets costs a call one try and not its life.
 const connectTimeout = 2 * time.Second
+
+// handshakeTimeout bounds the making of a connection. That goes on after a call has given up, because over a long
+// or full link it can take more than connectTimeout.
+const handshakeTimeout = 6 * time.Second
 
 // pingEvery and pingTimeout: a path that went silent is noticed within their sum. The
 // server allows a ping each 10 s.
@@ -46,6 +51,9 @@ type endpoint struct {
 	conn   connection
 	board  wirepb.BoardClient
 	health health // guarded by router.mu
+
+	meter   transfer.Meter // of conn
+	express express
 
 	reported atomic.Int32 // what Config.OnState last heard
 
@@ -80,8 +88,19 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 		e.dialed, e.barred = err, barred
 		e.mu.Unlock()
 	}
-	conn, err := grpc.NewClient("passthrough:///"+url.PathEscape(addr), // an IPv6 zone has a %
-		grpc.WithTransportCredentials(certs.Client(c.cfg.TLS, func(err error) { failed(err, true) })),
+	conn, err := e.newConn(&e.meter, failed)
+	if err != nil {
+		return nil, err
+	}
+	e.conn, e.board = conn, wirepb.NewBoardClient(conn)
+	return e, nil
+}
+
+// newConn makes a connection to the endpoint's address. failed is told why a dial or a handshake has failed.
+func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (*grpc.ClientConn, error) {
+	c, addr := e.c, e.addr
+	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), // an IPv6 zone has a %
+		grpc.WithTransportCredentials(meter.Under(certs.Client(c.cfg.TLS, func(err error) { failed(err, true) }))),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			nc, err := c.cfg.Dialer(ctx, addr)
 			if err != nil {
@@ -96,15 +115,10 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 		grpc.WithDisableRetry(), // retries live in do.go alone
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           grpcbackoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: connectTimeout,
+			MinConnectTimeout: handshakeTimeout,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: pingTimeout}),
 	)
-	if err != nil {
-		return nil, err
-	}
-	e.conn, e.board = conn, wirepb.NewBoardClient(conn)
-	return e, nil
 }
 
 // enter counts a stream or a call in, under which the connection is not given up; exit
@@ -226,7 +240,7 @@ var errConnect = fmt.Errorf("did not answer within %v", connectTimeout)
 
 // begin makes one attempt to open a session and wakes those who wait for it.
 func (e *endpoint) begin() {
-	s, err := e.attempt()
+	s, err := e.attempt(e.board, &e.meter, connectTimeout)
 	if err == nil {
 		e.reported.Store(reportedUp)
 		report := e.reserveReport(StateConnected)
@@ -241,25 +255,29 @@ func (e *endpoint) begin() {
 	e.mu.Unlock()
 }
 
-func (e *endpoint) attempt() (*session, error) {
+// greeting asks a node to forget a call that there is not. All it does is say what we take, and the node answers in kind.
+func greeting() *wirepb.SessionRequest {
+	return &wirepb.SessionRequest{Packs: true, Call: &wirepb.SessionRequest_Cancel{Cancel: &wirepb.Cancel{}}}
+}
+
+func (e *endpoint) attempt(board wirepb.BoardClient, meter *transfer.Meter, within time.Duration) (*session, error) {
 	token, err := e.c.tokens().current()
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(e.c.ctx)
-	timer := time.AfterFunc(connectTimeout, cancel)
+	timer := time.AfterFunc(within, cancel)
 	// gRPC opens a stream that a node refused again by itself, and holds the stream's lock until it
 	// is connected: whoever sends meanwhile waits for that lock, whatever its own time. A stream
-	// that nothing is kept of for that, and that something was sent on, is never opened again. The
-	// first request asks to forget a call that there is not; all it does is say what we take.
-	stream, err := e.board.Session(ctx, grpc.MaxRetryRPCBufferSize(0))
+	// that nothing is kept of for that, and that something was sent on, is never opened again.
+	stream, err := board.Session(ctx, grpc.MaxRetryRPCBufferSize(0))
 	if err == nil {
-		_ = stream.Send(&wirepb.SessionRequest{Packs: true, Call: &wirepb.SessionRequest_Cancel{Cancel: &wirepb.Cancel{}}}) // receive learns why not
+		_ = stream.Send(greeting()) // receive learns why not
 	}
 	inTime := timer.Stop()
 	if err == nil && inTime {
 		s := newSession(e, stream, cancel)
-		s.token = token
+		s.token, s.meter = token, meter
 		_ = e.enter() // an attempt under way keeps the endpoint; session.end is the exit
 		if e.c.start(s.send) && e.c.start(s.receive) {
 			return s, nil

@@ -56,3 +56,6 @@ func (l *Loop) Commands() int {
 
 // Shared tells whether a lease of an opened loop was granted in a batch of several loops.
 func (l *Lease) Shared() bool { return l.grantSeq == 0 }
+
+// ForgetItemSizes makes the next large items come as a surprise.
+func (b *Board) ForgetItemSizes() { b.c.claims.expected.Store(0) }

@@ -13,6 +13,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	"raftboard/internal/transfer"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -45,15 +46,15 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		var until time.Time
 		var cutShort error
 		res := inprocess.Pace(ctx, func() *boardpb.Result {
-			try, cancel := context.WithTimeout(ctx, left)
+			try, cancel := transfer.WithTimeout(ctx, left)
 			defer cancel()
-			until, _ = try.Deadline()
 			if ans.sentAt = time.Now(); req.read != nil {
 				ans.read = c.node.Read(try, req.read)
 				ans.result = ans.read.Failure
 			} else {
 				ans.result = c.node.Apply(try, req.apply).Result
 			}
+			until, _ = try.Deadline()
 			cutShort = try.Err()
 			return ans.result
 		})

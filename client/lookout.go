@@ -36,22 +36,43 @@ func (s *session) quietFor() (quiet time.Duration, owes bool) {
 	return min(quiet, now.Sub(s.heardAt)), owes
 }
 
+// crowded tells whether a call is late, and has shared the connection with many bytes. Called with s.mu held.
+func (s *session) crowded() bool {
+	for _, x := range s.pending {
+		if !x.held && x.transfer.Crowded() && x.transfer.Age() >= quietAfter {
+			return true
+		}
+	}
+	return false
+}
+
 // lookOut runs on the session's timer for as long as the node owes an answer.
 func (s *session) lookOut() {
 	s.mu.Lock()
 	quiet, owes := s.quietFor()
 	s.watched = owes
-	if owes && quiet < quietAfter {
+	crowded := s.crowded()
+	switch {
+	case !owes:
+	case quiet < quietAfter:
 		s.lookout.Reset(quietAfter - quiet)
-	} else if owes {
+	case crowded && s.ep.alive(): // more questions would only take a part of a thin link
+		s.lookout.Reset(quietAfter)
+	default:
 		s.lookout.Reset(max(askEvery, quiet/askSlower))
 	}
 	s.mu.Unlock()
+	if crowded {
+		s.ep.pingExpress()
+	}
 	if quiet < quietAfter {
 		return
 	}
 	r := s.ep.c.routes
 	if s.leaveIfSucceeded() {
+		return
+	}
+	if crowded && !s.ep.proxied.Load() && s.meter.Quiet() < quietAfter { // a large answer is arriving
 		return
 	}
 	if other := r.witness(s.ep); other != nil {
@@ -68,7 +89,7 @@ func (s *session) leaveIfSucceeded() bool {
 	s.mu.Lock()
 	quiet, _ := s.quietFor()
 	s.mu.Unlock()
-	if quiet < quietAfter || !s.ep.c.routes.succeeded(s.ep) {
+	if s.isExpress() || quiet < quietAfter || !s.ep.c.routes.succeeded(s.ep) {
 		return false
 	}
 	s.ep.drop(s)

@@ -139,7 +139,7 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 
 // submit sends a command under the loop's next seq; work is the context whose end lets
 // go what the command was granted.
-func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (ans answer, _ error) {
 	cmd.Loop = l.id
 	if err := l.liftWorkerLimit(ctx, cmd); err != nil {
 		return answer{}, err
@@ -150,6 +150,13 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 			ans.leases = l.adopt(work, cmd, ans)
 		}
 		return ans, err
+	}
+	if bytes := l.c.claims.weigh(cmd); bytes > 0 && l.c.node == nil {
+		if err := l.c.enterWindow(ctx, bytes); err != nil {
+			return answer{}, err
+		}
+		began := time.Now()
+		defer func() { l.c.claims.leave(bytes, time.Since(began), ans) }()
 	}
 	if l.mayShare(ctx, cmd) {
 		return l.submitShared(ctx, work, cmd)

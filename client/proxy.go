@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
 )
 
 // outOfReach tells that an endpoint which the client has learned failed, and is still not connected. Behind a proxy or
@@ -42,4 +43,14 @@ func withoutErrorPage(message string) string {
 		return "a proxy or web server answered " + httpStatus
 	}
 	return message
+}
+
+// heardWatch is told of each message of a watch. Behind a proxy it may come from another node than the session's, and is
+// no sign of that one's progress.
+func (e *endpoint) heardWatch(message proto.Message) {
+	const framing = 64 // of gRPC, HTTP/2 and TLS
+	if e.proxied.Load() {
+		e.meter.Discount(proto.Size(message) + framing)
+	}
+	e.c.routes.heard(e)
 }

@@ -14,7 +14,12 @@ import (
 type lateAnswers struct {
 	within time.Duration // how long each try stays open
 	accept func(answer)
-	open   sync.Map // the endpoints at which a try is open
+	open   sync.Map // the routes on which a try is open
+}
+
+type route struct {
+	to      *endpoint
+	express bool
 }
 
 var errAnsweredLate = errors.New("an earlier try was answered")
@@ -64,13 +69,15 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 	}
 	inTime, movedOn := make(chan outcome), make(chan struct{})
 	defer close(movedOn)
+	via, link := route{e, e.expressFor(req) != nil}, e.meter.Begin(0)
+	defer link.End()
 	listen := func() {
 		// The context ends before the try does, so that the node is not blamed a second time.
 		open := d + req.late.within
 		ctx, cancel := context.WithTimeout(e.c.ctx, open)
 		defer cancel()
 		ans, v, err := e.try(ctx, open+shortestTry, req)
-		req.late.open.Delete(e)
+		req.late.open.Delete(via)
 		select {
 		case inTime <- outcome{ans, v, err}:
 		case <-movedOn:
@@ -80,7 +87,7 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 		}
 	}
 	// A second copy would only queue behind the first, and make a slow link slower.
-	if _, open := req.late.open.LoadOrStore(e, true); !open && !e.c.start(listen) {
+	if _, open := req.late.open.LoadOrStore(via, true); !open && !e.c.start(listen) {
 		return answer{}, notDone, ErrClosed
 	}
 	select {
@@ -89,7 +96,9 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 	case <-ctx.Done():
 		return answer{}, unknown, ctx.Err()
 	case <-time.After(d):
-		e.c.routes.failed(e, failedSilent, errSilent, nil)
+		if !link.Progressing(d, e.alive()) { // another node is behind the same slow link
+			e.c.routes.failed(e, failedSilent, errSilent, nil)
+		}
 		return answer{}, unknown, errTryOver
 	}
 }

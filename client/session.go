@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/internal/concurrent"
+	"raftboard/internal/transfer"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -22,7 +23,8 @@ const maxPending = 1024
 const (
 	maxPacked      = 256
 	maxPackedBytes = 1 << 20
-	packedExtra    = 8 // tag and length of one
+	gatheredBytes  = 128 << 10 // a node starts no call of a message before all of it has arrived
+	packedExtra    = 8         // tag and length of one
 )
 
 const maxIdle = 256 // exchanges that a session keeps for its next calls
@@ -35,6 +37,7 @@ const maxIdle = 256 // exchanges that a session keeps for its next calls
 type session struct {
 	ep     *endpoint
 	stream wirepb.Board_SessionClient
+	meter  *transfer.Meter // of its connection
 	cancel context.CancelFunc
 	token  string // that it was opened with
 	queue  chan *exchange
@@ -54,6 +57,8 @@ type session struct {
 	lookout *time.Timer // runs lookOut
 	watched bool        // that timer is set
 	heardAt time.Time   // when something last came back
+
+	forwardingAt time.Time // when the node last said that it is slowly passing calls on to the leader
 }
 
 // exchange is one call on one session.
@@ -65,7 +70,8 @@ type exchange struct {
 	sent         bool                    // send took it: it may have reached the node; guarded by session.mu
 	gone         bool                    // its caller left; guarded by session.mu
 	sentAt       time.Time               // before it was written to the stream
-	held, repeat bool                    // as in request
+	transfer     transfer.Call
+	held, repeat bool // as in request
 }
 
 func newExchange() *exchange {
@@ -89,20 +95,24 @@ func newSession(ep *endpoint, stream wirepb.Board_SessionClient, cancel context.
 // errTryOver ends a try that had its time.
 var errTryOver = errors.New("no answer in time")
 
-// call sends one request and waits for its answer until ctx ends, at most d. sent says whether
+// call sends one request and waits for its answer until ctx or the try ends. sent says whether
 // the node may have seen it; without an answer that is the difference between unknown and
 // not done.
-func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.SessionRequest, held, repeat bool) (
+func (s *session) call(ctx context.Context, limit *tryLimit, req *wirepb.SessionRequest, held, repeat bool) (
 	resp *wirepb.SessionResponse, at time.Time, sent bool, err error) {
 	x := s.spare()
-	x.timer.Reset(d)
+	x.timer.Reset(limit.timeout)
 	if !held {
-		if err := s.room(ctx, x.timer.C); err != nil {
+		err := s.room(ctx, x.timer.C)
+		for errors.Is(err, errTryOver) && limit.extend(ctx, s, x.timer) {
+			err = s.room(ctx, x.timer.C)
+		}
+		if err != nil {
 			return nil, at, false, err
 		}
 		defer func() { <-s.slots }()
 	}
-	x.req, x.held, x.repeat = req, held, repeat
+	x.req, x.held, x.repeat, x.transfer = req, held, repeat, limit.Call
 	if err := s.begin(x); err != nil {
 		return nil, at, false, err
 	}
@@ -122,7 +132,9 @@ func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.Session
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-x.timer.C:
-			err = errTryOver
+			if !limit.extend(ctx, s, x.timer) {
+				err = errTryOver
+			}
 		}
 	}
 	x.timer.Stop()
@@ -249,7 +261,11 @@ func (s *session) takesSeveral() bool {
 // ready to run, and get to.
 func (s *session) gather(several []*exchange) []*exchange {
 	runtime.Gosched()
-	for len(several) < maxPacked {
+	for size := 0; len(several) < maxPacked; {
+		// What stays in the queue is certainly not done if the session ends, and its caller can still take it back.
+		if size += len(several[len(several)-1].req.ProtoReflect().GetUnknown()); size >= gatheredBytes {
+			break
+		}
 		select {
 		case x := <-s.queue:
 			several = append(several, x)
@@ -335,6 +351,9 @@ func saidBy(resp *wirepb.SessionResponse) (leader **wirepb.Leader, node *string)
 
 // handOne is called with s.mu held.
 func (s *session) handOne(resp *wirepb.SessionResponse) (bye *wirepb.Goodbye) {
+	if resp.Forwarding {
+		s.forwardingAt = s.heardAt
+	}
 	if bye = resp.GetGoodbye(); bye != nil {
 		s.leaving = errGoodbye
 		return bye
@@ -376,8 +395,11 @@ func (s *session) closeIfDone() {
 
 func (s *session) end(err error) {
 	s.cancel()
-	s.ep.reported.Store(reportedDown)
-	report := s.ep.reserveReport(StateReconnecting)
+	report := func(error) {}
+	if !s.isExpress() {
+		s.ep.reported.Store(reportedDown)
+		report = s.ep.reserveReport(StateReconnecting)
+	}
 	s.ep.drop(s)
 	defer s.ep.exit()
 	s.mu.Lock()

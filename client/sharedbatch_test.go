@@ -143,7 +143,9 @@ func TestCallsThatShareACommitKeepTheirOwnAnswers(t *testing.T) {
 			b := boardWithHook(t, noPassword)
 			b.postMany(22, c.size)
 			b.addLatency()
-			atOnce(b.hold(11), func(i int, l *client.Lease) {
+			held := b.hold(11)
+			b.ForgetItemSizes()
+			atOnce(held, func(i int, l *client.Lease) {
 				ctx, done := t.Context(), client.Done{Result: []byte(`1`)}
 				switch i {
 				case 7:

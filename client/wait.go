@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/transfer"
 )
 
 // MaxWait is the longest that a claim may wait.
@@ -54,7 +55,7 @@ func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool, inUs
 	until := time.Now().Add(waitOf(cmd))
 	// Every answer earns a new deadline, because the grace of an election may stretch the wait.
 	ask := func() (answer, error) {
-		ctx, cancel := context.WithTimeout(ctx, max(time.Until(until), 0)+l.c.cfg.Timeout)
+		ctx, cancel := transfer.WithTimeout(ctx, max(time.Until(until), 0)+l.c.cfg.Timeout)
 		defer cancel()
 		return l.b.resubmit(ctx, cmd)
 	}
@@ -97,7 +98,7 @@ func (l *Loop) settle(cmd *boardpb.Command) (answer, error) {
 		return ans, err
 	}
 	// It may still be on its way. Once it has an answer it cannot begin to wait any more.
-	ctx, cancel := context.WithTimeout(l.c.ctx, firstTry)
+	ctx, cancel := transfer.WithTimeout(l.c.ctx, firstTry)
 	defer cancel()
 	if ans, err = l.b.resubmit(ctx, cmd); err == nil && ans.result.Outcome == boardpb.Outcome_OUTCOME_PENDING {
 		return l.cancelWait(cmd)

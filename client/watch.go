@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
+	"raftboard/internal/transfer"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -290,6 +291,9 @@ func (w *Watch) stream(ep *endpoint, failures *int) error {
 	ctx, cancel := context.WithCancelCause(w.ctx)
 	defer cancel(nil)
 	patience := watchOpening
+	if ep.alive() { // the connection is crowded, and a window of bytes may come first
+		patience += transfer.Longest(receiveWindow)
+	}
 	silence := time.AfterFunc(patience, func() { cancel(errSilentWatch) })
 	defer silence.Stop()
 	stream, err := ep.board.Watch(ctx, w.request())
@@ -301,7 +305,7 @@ func (w *Watch) stream(ep *endpoint, failures *int) error {
 		if err != nil {
 			break
 		}
-		w.b.c.routes.heard(ep)
+		ep.heardWatch(resp)
 		if resp.GetOpened() != nil {
 			*failures, patience = 0, watchSilence
 			w.b.c.routes.answered(ep, resp.GetOpened().NodeId, nil)

@@ -161,7 +161,7 @@ func (a *watches) receive(ctx context.Context) {
 			return
 		}
 		silence.Reset(watchSilence)
-		a.ep.c.routes.heard(a.ep)
+		a.ep.heardWatch(resp)
 		a.deliver(resp)
 	}
 }

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"time"
+
+	"raftboard/internal/transfer"
 )
 
 // outlast returns a context that ends d after its parent, or d from now if the parent has ended.
@@ -25,7 +27,7 @@ func (w *worker) callContext(timeout time.Duration) (context.Context, context.Ca
 		return w.working, func() {}
 	}
 	parent, release := outlast(w.working, partingTime)
-	ctx, cancel := context.WithTimeout(parent, timeout)
+	ctx, cancel := transfer.WithTimeout(parent, timeout)
 	return ctx, func() {
 		if parent.Err() != nil {
 			w.noGrace.Store(true)
@@ -59,7 +61,7 @@ func (w *worker) closingContext() (context.Context, context.CancelFunc) {
 				w.noGrace.Store(true)
 			}
 		}}
-		c.ctx, c.cancel = context.WithTimeout(w.parting, closingTime)
+		c.ctx, c.cancel = transfer.WithTimeout(w.parting, closingTime)
 		w.closing.Store(c)
 	}
 	return c.ctx, c.done

@@ -112,7 +112,7 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	defer abort()
 	w.working = working
 	parting, release := outlast(working, partingTime)
-	w.parting = parting
+	w.parting, w.first = parting, newTurn()
 	go func() {
 		select {
 		case <-opts.Abort:
@@ -171,6 +171,7 @@ type worker struct {
 
 	started   chan struct{} // closed once the board has accepted a claim, and with it the pattern
 	startOnce sync.Once
+	first     turn          // of the one slot that claims until then
 	ranDry    chan struct{} // tells the monitor that a slot found nothing to claim
 
 	mu       sync.Mutex // also held during callbacks
@@ -331,6 +332,16 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 			return send(w.claimOp())
 		}
 		return leases, err
+	}
+	// The first answer tells the client how large the items are, and so how many claims the link can carry.
+	if !concurrent.Closed(w.started) {
+		select {
+		case w.first <- struct{}{}:
+			defer w.first.give()
+		case <-w.started:
+		case <-w.claiming.Done():
+			return nil, w.claiming.Err()
+		}
 	}
 	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
 	ctx, cancel := outlast(w.claiming, partingTime)

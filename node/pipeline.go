@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"raftboard/internal/concurrent"
 )
 
 // Raft's pipeline can block itself for ever (hashicorp/raft#612). With two requests in flight
@@ -70,7 +68,10 @@ func (p *bufferedPipeline) run() {
 		case answer := <-p.AppendPipeline.Consumer():
 			failed = cmp.Or(failed, answer.Error())
 			p.g.answered(p.to, p.numbers.take(answer.Request()), answer.Request(), answer.Response(), failed)
-			concurrent.Notify(p.room)
+			select {
+			case p.room <- struct{}{}:
+			default:
+			}
 			if p.answers == nil {
 				if failed != nil {
 					return

@@ -287,7 +287,12 @@ func TestT33EveryAcknowledgedAppendIsThereOnceInItsLoopsOrder(t *testing.T) {
 				return written >= (kill+1)*loops*each/4
 			})
 			leader := c.Leader()
+			for _, i := range others(c, leader) { // it dies with entries that are stored and not answered
+				c.Net.SetCut(c.Members[i].Host, c.Members[leader].Host, true)
+			}
+			time.Sleep(20 * time.Millisecond)
 			c.Kill(leader)
+			c.Rejoin(leader)
 			c.Leader()
 			c.Restart(leader)
 			c.WaitReady()

@@ -8574,11 +8574,11 @@ type SessionResponse struct {
 	// node has those of the last one that does.
 	More  []*SessionResponse `protobuf:"bytes,20,rep,name=more,proto3" json:"more,omitempty"`
 	Packs bool               `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"` // id 0, to a first request that says so: requests may come as well
-	// id 0, only to a client that said packs: calls of this session wait for a slow link to the leader, which has
-	// carried so many more bytes.
-	ForwardedBytes uint64 `protobuf:"varint,22,opt,name=forwarded_bytes,json=forwardedBytes,proto3" json:"forwarded_bytes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// id 0, only to a client that said packs: calls of this session wait for a slow link to the leader, which is making
+	// progress. The node repeats this several times a second, and extends their timeouts meanwhile.
+	Forwarding    bool `protobuf:"varint,22,opt,name=forwarding,proto3" json:"forwarding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SessionResponse) Reset() {
@@ -8666,11 +8666,11 @@ func (x *SessionResponse) GetPacks() bool {
 	return false
 }
 
-func (x *SessionResponse) GetForwardedBytes() uint64 {
+func (x *SessionResponse) GetForwarding() bool {
 	if x != nil {
-		return x.ForwardedBytes
+		return x.Forwarding
 	}
-	return 0
+	return false
 }
 
 type isSessionResponse_Answer interface {
@@ -13158,7 +13158,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04more\x18\x14 \x03(\v2\x1c.raftboard.v1.SessionRequestR\x04more\x12\x14\n" +
 	"\x05packs\x18\x15 \x01(\bR\x05packsB\x06\n" +
 	"\x04call\"\b\n" +
-	"\x06Cancel\"\xbb\x02\n" +
+	"\x06Cancel\"\xb2\x02\n" +
 	"\x0fSessionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\aapplied\x18\n" +
@@ -13166,8 +13166,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04read\x18\v \x01(\v2\x1a.raftboard.v1.ReadResponseH\x00R\x04read\x121\n" +
 	"\agoodbye\x18\f \x01(\v2\x15.raftboard.v1.GoodbyeH\x00R\agoodbye\x121\n" +
 	"\x04more\x18\x14 \x03(\v2\x1d.raftboard.v1.SessionResponseR\x04more\x12\x14\n" +
-	"\x05packs\x18\x15 \x01(\bR\x05packs\x12'\n" +
-	"\x0fforwarded_bytes\x18\x16 \x01(\x04R\x0eforwardedBytesB\b\n" +
+	"\x05packs\x18\x15 \x01(\bR\x05packs\x12\x1e\n" +
+	"\n" +
+	"forwarding\x18\x16 \x01(\bR\n" +
+	"forwardingB\b\n" +
 	"\x06answer\"O\n" +
 	"\aGoodbye\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12,\n" +

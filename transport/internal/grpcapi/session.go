@@ -20,6 +20,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
+	"raftboard/internal/transfer"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
@@ -100,15 +101,23 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 	defer age.Stop()
 	drain, over := c.Member.Draining, (<-chan struct{})(nil)
 	leaving, halfClosed := false, false
+	var look <-chan time.Time
 	for !halfClosed || c.inFlight() > 0 {
 		var goodbye string
+		if look == nil {
+			look = c.nextLook()
+		}
 		select {
+		case <-look:
+			look = nil
+			c.waitForLink()
 		case request := <-requests:
 			c.takeAll(ctx, request, leaving)
 		case answer := <-c.answers:
 			c.finish(answer)
 		case <-c.asks.wake:
 		case <-c.asks.late.C:
+			c.waitForLink()
 			c.asks.expire()
 		case err := <-ended:
 			if !errors.Is(err, io.EOF) {
@@ -266,7 +275,7 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	if until := now.Add(min(timeout, service.ProposeWithin())); c.ask(request, now, until) || c.askGet(request, now, until) {
 		return
 	}
-	call, cancel := context.WithTimeout(ctx, timeout)
+	call, cancel := transfer.WithTimeout(ctx, timeout)
 	c.calls[request.Id] = cancel
 	if service.Held(request) {
 		c.waiting[request.Id] = true

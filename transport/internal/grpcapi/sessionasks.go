@@ -9,8 +9,10 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/peer"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/service"
@@ -172,7 +174,7 @@ func (c *session) settle(ctx context.Context) {
 // goOn finishes an ask as apply does, with a goroutine that may wait.
 func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *wirepb.Leader) {
 	s := c.Service
-	call, cancel := context.WithDeadline(ctx, a.deadline)
+	call, cancel := transfer.WithTimeout(ctx, time.Until(a.deadline))
 	c.calls[a.id] = cancel
 	c.running.Go(func() {
 		var answer *wirepb.SessionResponse
@@ -194,5 +196,29 @@ func (c *session) leaveAsks() {
 	c.asks.end()
 	for range c.asks.out {
 		c.Service.Leave()
+	}
+}
+
+// nextLook returns when to see whether the session's calls wait for a slow link to the leader, or nil if none can.
+func (c *session) nextLook() <-chan time.Time {
+	if n := c.Member.Node.Load(); c.inFlight() == len(c.waiting) || n == nil || n.IsLeader() {
+		return nil
+	}
+	return time.After(transfer.Step)
+}
+
+// waitForLink gives forwarded commands more time while that link makes progress, and asks the client to do the same.
+func (c *session) waitForLink() {
+	if !c.Forward.Transferring() {
+		return
+	}
+	least := time.Now().Add(time.Second)
+	for _, a := range c.asks.out {
+		if _, forwarded := a.way.(*peer.ForwardCall); forwarded && a.deadline.Before(least) {
+			a.deadline = least
+		}
+	}
+	if c.packs {
+		c.ready = append(c.ready, &wirepb.SessionResponse{Forwarding: true})
 	}
 }

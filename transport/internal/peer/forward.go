@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
@@ -36,9 +38,19 @@ type Forwarder struct {
 	running sync.WaitGroup
 
 	mu      sync.Mutex
-	current *forwardStream
+	current [2]*forwardStream // by lane
 	closed  bool
+
+	leaderless   bool
+	transferring bool // at lookedAt
+	lookedAt     time.Time
 }
+
+// Renewals have a stream of their own, on which they pass large commands and answers.
+const (
+	forCommands = iota
+	forRenewals
+)
 
 // forwardStream is one stream to one leader of one term.
 type forwardStream struct {
@@ -70,11 +82,12 @@ type receiver interface {
 
 // ForwardCall is one command on its way.
 type ForwardCall struct {
-	stream *forwardStream
-	id     uint64
-	ask    receiver                     // who is told the answer; nil: it is waited for
-	answer chan *wirepb.ForwardResponse // has room for the one answer
-	state  atomic.Int32                 // queued, then sent or abandoned, whichever comes first
+	stream   *forwardStream
+	id       uint64
+	transfer transfer.Call                // ends when the call leaves pending
+	ask      receiver                     // who is told the answer; nil: it is waited for
+	answer   chan *wirepb.ForwardResponse // has room for the one answer
+	state    atomic.Int32                 // queued, then sent or abandoned, whichever comes first
 }
 
 const (
@@ -91,7 +104,7 @@ func NewForwarder(links *Links) *Forwarder { return &Forwarder{links: links} }
 // left this node, and unknown otherwise. leader is the hint the other side gave.
 func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (
 	r *boardpb.Result, leader *wirepb.Leader) {
-	call, refused := f.newCall(to, term, nil)
+	call, refused := f.newCall(to, term, c, nil)
 	if refused != nil {
 		return refused, nil
 	}
@@ -109,32 +122,49 @@ func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boar
 	case <-ctx.Done():
 		return refusal.NotDone("the call ended before the command was sent to the leader", "repeat it"), nil
 	}
-	select {
-	case a := <-call.answer:
-		return a.Result, a.Leader
-	case <-s.ended:
+	return f.await(ctx, call)
+}
+
+// await waits for the answer to a call. Near its deadline, it excuses the time that a transfer takes.
+func (f *Forwarder) await(ctx context.Context, call *ForwardCall) (*boardpb.Result, *wirepb.Leader) {
+	s, look := call.stream, time.NewTicker(transfer.Step/2)
+	defer look.Stop()
+	for {
 		select {
-		case a := <-call.answer: // both were ready
+		case <-look.C:
+			if deadline, _ := ctx.Deadline(); time.Until(deadline) < time.Second && f.Transferring() {
+				transfer.Excuse(ctx)
+			}
+		case a := <-call.answer:
 			return a.Result, a.Leader
-		default:
-			return s.lost(call), nil
+		case <-s.ended:
+			select {
+			case a := <-call.answer: // both were ready
+				return a.Result, a.Leader
+			default:
+				return s.lost(call), nil
+			}
+		case <-ctx.Done():
+			if call.abandon() {
+				return refusal.NotDone(fmt.Sprintf("the leader, node %s, could not be reached in time", s.to), "repeat it; any node will do"), nil
+			}
+			s.forget(call)
+			return refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer in time", s.to)), nil
 		}
-	case <-ctx.Done():
-		if call.abandon() {
-			return refusal.NotDone(fmt.Sprintf("the leader, node %s, could not be reached in time", to), "repeat it; any node will do"), nil
-		}
-		s.forget(call)
-		return refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer in time", to)), nil
 	}
 }
 
 // newCall registers a call on the stream to the leader, or says why there is no such stream.
-func (f *Forwarder) newCall(to string, term uint64, a receiver) (*ForwardCall, *boardpb.Result) {
-	s, err := f.stream(to, term)
+func (f *Forwarder) newCall(to string, term uint64, c *boardpb.Command, a receiver) (*ForwardCall, *boardpb.Result) {
+	lane, size := forCommands, proto.Size(c)
+	if size < pieceBytes && (c.GetLoopKeepalive() != nil || c.GetHeartbeat() != nil) {
+		lane = forRenewals
+	}
+	s, err := f.stream(lane, to, term)
 	if err != nil {
 		return nil, refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do")
 	}
-	if call := s.register(a); call != nil {
+	if call := s.register(a, &f.links.meter, size); call != nil {
 		return call, nil
 	}
 	return nil, refusal.NotDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do")
@@ -146,7 +176,7 @@ func forwardOf(call *ForwardCall, c *boardpb.Command, deadline time.Time) *wirep
 
 // Begin is forward for a receiver, which is told the answer. It returns nil if there is no stream to the leader.
 func (f *Forwarder) Begin(to string, term uint64, c *boardpb.Command, deadline time.Time, a receiver) *ForwardCall {
-	call, refused := f.newCall(to, term, a)
+	call, refused := f.newCall(to, term, c, a)
 	if refused != nil {
 		a.Forwarded(refused, nil)
 		a.Wake()
@@ -198,13 +228,13 @@ func (s *forwardStream) lost(call *ForwardCall) *boardpb.Result {
 
 // stream answers the stream to this leader in this term, opening it if need be. A stream
 // to anybody else, or of an older term, is ended.
-func (f *Forwarder) stream(to string, term uint64) (*forwardStream, error) {
+func (f *Forwarder) stream(lane int, to string, term uint64) (*forwardStream, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
 		return nil, fmt.Errorf("this node is stopping")
 	}
-	if s := f.current; s != nil {
+	if s := f.current[lane]; s != nil {
 		switch {
 		case s.to != to || s.term != term:
 			s.cancel()
@@ -213,7 +243,7 @@ func (f *Forwarder) stream(to string, term uint64) (*forwardStream, error) {
 		case s.alive():
 			return s, nil
 		}
-		f.current = nil
+		f.current[lane] = nil
 	}
 	peer, err := f.links.to(to)
 	if err != nil {
@@ -226,7 +256,7 @@ func (f *Forwarder) stream(to string, term uint64) (*forwardStream, error) {
 		pending: map[uint64]*ForwardCall{},
 	}
 	f.running.Go(func() { s.run(ctx, peer) })
-	f.current = s
+	f.current[lane] = s
 	return s, nil
 }
 
@@ -234,20 +264,20 @@ func (f *Forwarder) stream(to string, term uint64) (*forwardStream, error) {
 func (f *Forwarder) Heard(leader string, term uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if s := f.current; s != nil && (s.term < term || leader != "" && s.to != leader) {
-		s.cancel()
-		f.current = nil
+	f.leaderless = leader == ""
+	for lane, s := range f.current {
+		if s != nil && (s.term < term || leader != "" && s.to != leader) {
+			s.cancel()
+			f.current[lane] = nil
+		}
 	}
 }
 
 func (f *Forwarder) Close() {
 	f.mu.Lock()
-	s := f.current
-	f.closed, f.current = true, nil
+	f.closed = true
 	f.mu.Unlock()
-	if s != nil {
-		s.cancel()
-	}
+	f.Heard("", math.MaxUint64) // a newer term ends every stream
 	f.running.Wait()
 }
 
@@ -295,7 +325,7 @@ func (s *forwardStream) gather(o outgoing) (request *wirepb.ForwardRequest) {
 				request.More = append(request.More, o.request)
 			}
 		}
-		if !s.packs.Load() || n == limits.MaxPacked || size > limits.MaxPackedBytes { // one more command still fits a message
+		if !s.packs.Load() || n == limits.MaxPacked || size > pieceBytes { // the leader waits for the whole message
 			return request
 		}
 		select {
@@ -328,11 +358,7 @@ func (s *forwardStream) receive(stream grpc.BidiStreamingClient[wirepb.ForwardRe
 // hand gives one answer to who waits for it, and adds an ask to those that were told.
 func (s *forwardStream) hand(told []*ForwardCall, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*ForwardCall {
 	s.mu.Lock()
-	call := s.pending[answer.Id]
-	delete(s.pending, answer.Id) // one answer each
-	if s.retired && len(s.pending) == 0 {
-		s.cancel()
-	}
+	call := s.takeLocked(answer.Id) // one answer each
 	s.mu.Unlock()
 	if r := answer.Result; r != nil && r.HintWording == nil { // without it, the gateway would show a command that names no board
 		r.HintWording = board.RecoverWording(r)
@@ -358,6 +384,7 @@ func (s *forwardStream) end(why error) {
 	s.why = why
 	close(s.ended)
 	for _, call := range left {
+		call.transfer.End()
 		if call.ask != nil {
 			call.ask.Forwarded(s.lost(call), nil)
 			call.ask.Wake()
@@ -370,14 +397,14 @@ func (s *forwardStream) alive() bool {
 }
 
 // register makes a place for an answer; nil if the stream has ended.
-func (s *forwardStream) register(a receiver) *ForwardCall {
+func (s *forwardStream) register(a receiver, meter *transfer.Meter, size int) *ForwardCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pending == nil {
 		return nil
 	}
 	s.next++
-	call := &ForwardCall{stream: s, id: s.next, ask: a}
+	call := &ForwardCall{stream: s, id: s.next, ask: a, transfer: meter.Begin(size)}
 	if a == nil {
 		call.answer = make(chan *wirepb.ForwardResponse, 1)
 	}
@@ -388,10 +415,20 @@ func (s *forwardStream) register(a receiver) *ForwardCall {
 func (s *forwardStream) unregister(call *ForwardCall) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.pending, call.id)
+	s.takeLocked(call.id)
+}
+
+// takeLocked removes a call from those that are pending, and returns it or nil.
+func (s *forwardStream) takeLocked(id uint64) *ForwardCall {
+	call := s.pending[id]
+	if call != nil {
+		call.transfer.End()
+		delete(s.pending, id)
+	}
 	if s.retired && len(s.pending) == 0 {
 		s.cancel()
 	}
+	return call
 }
 
 // retire lets the commands that are out be answered, and then ends the stream.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"raftboard/internal/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/wire"
@@ -34,6 +35,9 @@ type Links struct {
 	cluster func() string
 	book    *AddressBook
 	wire    *wire.Wire
+
+	// meter counts all connections together. Only that to the leader carries more than a few bytes.
+	meter transfer.Meter
 
 	mu     sync.Mutex
 	links  map[string]*peerLink
@@ -73,7 +77,7 @@ func (p *Links) Conn(id string) (*grpc.ClientConn, error) {
 	if link != nil && link.addr == n.GrpcAddr {
 		return link.conn, nil
 	}
-	conn, err := p.wire.Peer(n.GrpcAddr, grpc.WithPerRPCCredentials(addressee(id)))
+	conn, err := p.wire.MeteredPeer(n.GrpcAddr, &p.meter, grpc.WithPerRPCCredentials(addressee(id)))
 	if err != nil {
 		return nil, err
 	}

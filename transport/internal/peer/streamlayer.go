@@ -174,7 +174,7 @@ func (l *streamLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Co
 		return nil, fmt.Errorf("node %s at %s: %w", id, addr, err)
 	}
 	l.book.learn(answer.Node)
-	return conn, nil
+	return &patientConn{Conn: conn, patience: timeout}, nil
 }
 
 // dialSelf joins raft in this node with itself: so it is told to stand for election.

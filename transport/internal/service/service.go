@@ -15,6 +15,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
+	"raftboard/internal/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
@@ -189,7 +190,7 @@ func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 func (s *Service) Propose(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
 	if until, bounded := ctx.Deadline(); !bounded || time.Until(until) > ProposeWithin() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, ProposeWithin())
+		ctx, cancel = transfer.WithTimeout(ctx, ProposeWithin())
 		defer cancel()
 	}
 	r, leader := s.proposeOnce(ctx, c)

@@ -6,10 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
+	"raftboard/internal/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
@@ -75,6 +78,7 @@ type outlet struct {
 	turn chan struct{} // holds one while a message is taken
 	send func(*Sending) error
 	slow *time.Timer
+	last int // bytes of the message before, which the stream must get rid of before it takes another
 }
 
 func newOutlet(send func(*Sending) error) *outlet {
@@ -90,7 +94,10 @@ func (o *outlet) put(ctx context.Context, m *Sending) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	o.slow.Reset(limits.SlowAfter)
+	o.slow.Reset(max(limits.SlowAfter, transfer.Longest(o.last)))
+	if o.last = m.bytes.Len(); m.bytes == nil {
+		o.last = proto.Size(m.WatchResponse)
+	}
 	defer o.slow.Stop()
 	return o.send(m)
 }

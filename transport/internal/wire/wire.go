@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"raftboard/internal/transfer"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/limits"
 	wirepb "raftboard/transport/pb"
@@ -158,9 +159,14 @@ func (w *Wire) toPeer(addr string) credentials.TransportCredentials {
 // Peer makes a connection that connects by itself and tries again soon. With TLS the node there must
 // have a certificate for the host in addr.
 func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return w.MeteredPeer(addr, &transfer.Meter{}, more...)
+}
+
+// MeteredPeer is Peer with a meter that counts the connection's bytes.
+func (w *Wire) MeteredPeer(addr string, meter *transfer.Meter, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
-		grpc.WithTransportCredentials(w.toPeer(addr)),
-		grpc.WithContextDialer(w.dial),
+		grpc.WithTransportCredentials(meter.Under(w.toPeer(addr))),
+		grpc.WithContextDialer(w.dialSoon),
 		grpc.WithStaticStreamWindowSize(limits.ReceiveWindow), grpc.WithStaticConnWindowSize(limits.ReceiveWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(limits.MaxMessageBytes), grpc.MaxCallSendMsgSize(limits.MaxMessageBytes)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
@@ -170,18 +176,22 @@ func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, err
 			Backoff: backoff.Config{
 				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
 			},
-			MinConnectTimeout: peerDialWait,
+			MinConnectTimeout: peerDialWait + limits.HandshakeTimeout,
 		}),
 		grpc.WithDisableServiceConfig(),
 	)...)
 }
 
+// dialSoon does not wait long at a vanished address, because the node may be back under a new one.
+func (w *Wire) dialSoon(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, peerDialWait)
+	defer cancel()
+	return w.dial(ctx, addr)
+}
+
 // DialRaft connects to the Raft port of another node.
 func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
-	// Raft would wait 10 s at a vanished address, while the node may be back under a new one.
-	connecting, cancel := context.WithTimeout(ctx, peerDialWait)
-	defer cancel()
-	conn, err := w.dial(connecting, addr)
+	conn, err := w.dialSoon(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/transfer"
 )
 
 const (
@@ -233,7 +234,7 @@ func (w *workRun) blame(err error) error {
 
 func (w *workRun) inputOf(ctx context.Context, lease *client.Lease) ([]byte, error) {
 	// An outage must end the lease before it fails this read, which would count against the item.
-	reading, cancel := context.WithTimeout(ctx, lease.Duration()+w.g.Timeout)
+	reading, cancel := transfer.WithTimeout(ctx, lease.Duration()+w.g.Timeout)
 	defer cancel()
 	return lease.Input(reading)
 }

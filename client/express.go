@@ -1,0 +1,93 @@
+package client
+
+import (
+	"sync"
+	"time"
+
+	"raftboard/internal/transfer"
+	wirepb "raftboard/transport/pb"
+)
+
+// express is a second connection to a node, which opens when calls on the first wait behind large values. It carries the
+// renewals, which would come too late there, and it shows that a node is alive while it silently receives an upload.
+type express struct {
+	meter transfer.Meter
+
+	mu      sync.Mutex
+	session *session
+	opening bool
+	askedAt time.Time
+}
+
+const (
+	expressPingEvery = 500 * time.Millisecond
+	expressBytes     = 32 << 10 // of a request; a heartbeat with a larger checkpoint is a transfer itself
+)
+
+// urgent tells whether a request keeps leases alive, or asks what became of them.
+func (r request) urgent() bool {
+	cmd := r.apply.GetCommand()
+	return len(r.encoded) <= expressBytes && (cmd.GetLoopKeepalive() != nil || cmd.GetHeartbeat() != nil || r.read.GetEndings() != nil)
+}
+
+// expressFor returns the express session if the request should take it, and the node has accepted it. Otherwise it returns nil.
+func (e *endpoint) expressFor(req request) *session {
+	if !req.urgent() {
+		return nil
+	}
+	e.express.mu.Lock()
+	s := e.express.session
+	e.express.mu.Unlock()
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.heard || s.ended || s.leaving != nil {
+		return nil
+	}
+	return s
+}
+
+// alive tells whether the express connection has heard from the node lately.
+func (e *endpoint) alive() bool { return e.express.meter.Quiet() < 2*firstTry }
+
+// pingExpress has the node say something on the express connection, which it opens if need be.
+func (e *endpoint) pingExpress() {
+	x := &e.express
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.opening || time.Since(x.askedAt) < expressPingEvery {
+		return
+	}
+	if x.askedAt = time.Now(); x.session == nil {
+		x.opening = e.c.start(e.runExpress)
+		return
+	}
+	select {
+	case x.session.queue <- &exchange{req: greeting()}:
+	default:
+	}
+}
+
+// runExpress opens the express connection, and closes it when its session ends. If it fails, renewals stay on the first one.
+func (e *endpoint) runExpress() {
+	x := &e.express
+	set := func(s *session) {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.session, x.opening = s, false
+	}
+	defer set(nil)
+	conn, err := e.newConn(&x.meter, func(error, bool) {})
+	if err != nil {
+		return
+	}
+	defer func() { _ = conn.Close() }()
+	if s, err := e.attempt(wirepb.NewBoardClient(conn), &x.meter, handshakeTimeout); err == nil {
+		set(s)
+		<-s.done
+	}
+}
+
+func (s *session) isExpress() bool { return s.meter == &s.ep.express.meter }

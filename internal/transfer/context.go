@@ -1,0 +1,83 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// WithTimeout is context.WithTimeout, except that Excuse moves its deadline. So do not keep what Deadline returns.
+func WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	inner, cancel := context.WithCancelCause(parent)
+	c := &elastic{Context: parent, inner: inner, deadline: time.Now().Add(timeout)}
+	c.timer = time.AfterFunc(timeout, func() { cancel(errExpired) })
+	if timeout <= 0 {
+		cancel(errExpired)
+	}
+	return c, func() { c.timer.Stop(); cancel(nil) }
+}
+
+// Excuse says that the next Step is spent on a transfer that makes progress. It does not count against the timeouts that
+// WithTimeout has put on ctx. Other deadlines stay as they are.
+func Excuse(ctx context.Context) {
+	until := time.Now().Add(Step)
+	for c := elasticOf(ctx); c != nil; c = elasticOf(c.Context) {
+		c.mu.Lock()
+		if more := min(Step, until.Sub(c.excused)); more > 0 && c.timer.Stop() { // calls that share ctx excuse the same time
+			c.deadline, c.excused = c.deadline.Add(more), until
+			c.timer.Reset(time.Until(c.deadline))
+		}
+		c.mu.Unlock()
+	}
+}
+
+var errExpired = errors.New("the timeout has passed")
+
+// elastic takes its values from its parent and not from inner. So the contexts below it do not find inner, and take
+// their error from Err.
+type elastic struct {
+	context.Context
+	inner context.Context
+	timer *time.Timer
+
+	mu                sync.Mutex
+	deadline, excused time.Time
+}
+
+type elasticKey struct{}
+
+func elasticOf(ctx context.Context) *elastic {
+	c, _ := ctx.Value(elasticKey{}).(*elastic)
+	return c
+}
+
+func (c *elastic) Value(key any) any {
+	if key == (elasticKey{}) {
+		return c
+	}
+	return c.Context.Value(key)
+}
+
+func (c *elastic) Done() <-chan struct{} { return c.inner.Done() }
+
+func (c *elastic) Err() error {
+	err := c.inner.Err()
+	if err != nil && errors.Is(context.Cause(c.inner), errExpired) {
+		return context.DeadlineExceeded
+	}
+	return err
+}
+
+func (c *elastic) Deadline() (time.Time, bool) {
+	outer, bounded := c.Context.Deadline()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if bounded && outer.Before(c.deadline) {
+		return outer, true
+	}
+	return c.deadline, true
+}
+
+// AfterFunc spares each context below this one a goroutine.
+func (c *elastic) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(c.inner, f) }
