@@ -56,7 +56,7 @@ func (s *session) lookOut() {
 	case !owes:
 	case quiet < quietAfter:
 		s.lookout.Reset(quietAfter - quiet)
-	case crowded && s.ep.alive(): // more questions would only take a part of a thin link
+	case s.isExpress() || crowded && s.ep.alive(): // more questions would only take a part of a thin link
 		s.lookout.Reset(quietAfter)
 	default:
 		s.lookout.Reset(max(askEvery, quiet/askSlower))
