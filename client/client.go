@@ -262,6 +262,7 @@ const (
 	callIDKey contextKey = iota + 1
 	identityKey
 	waitKey
+	omitValuesKey
 )
 
 // WithCallID gives the calls made with ctx a call_id: opaque, at most 128 bytes, shown

@@ -22,7 +22,11 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 	} else {
 		waits.GetClaim().ConfirmMs = confirmMs(waits.GetClaim().GetDurationMs())
 	}
-	ans, err := l.await(ctx, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
+	offering := ctx
+	if stringFrom(ctx, identityKey) == "" { // the confirmation brings the values; a retry under the caller's key may have none
+		offering = withoutValues(ctx, waits)
+	}
+	ans, err := l.await(offering, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
 	switch code := ans.result.GetCode(); {
 	case err != nil:
 	case code == boardpb.Code_CODE_NOT_ACTIVE, code == boardpb.Code_CODE_REQUEST_ID_REUSED:

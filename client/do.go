@@ -32,10 +32,11 @@ type request struct {
 	encoded []byte // either one as a field of a SessionRequest
 	// repeat: safe to send again after its answer was lost, because it carries an
 	// identity, or changes nothing, or changes nothing twice.
-	repeat bool
-	held   bool // the server may take as long as the try lasts
-	want   place
-	late   *lateAnswers // nil: an answer that comes after its try is dropped
+	repeat     bool
+	held       bool // the server may take as long as the try lasts
+	omitValues bool // of grants
+	want       place
+	late       *lateAnswers // nil: an answer that comes after its try is dropped
 }
 
 // answer is what came back. sentAt is the moment before the try that was answered was
@@ -70,7 +71,8 @@ const (
 // outcome is returned at once. The command must not be changed afterwards.
 func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	identity := cmd.IdempotencyKey != "" || (cmd.Loop != "" && cmd.Seq != 0)
-	ans, err := c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0})
+	ans, err := c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0,
+		omitValues: ctx.Value(omitValuesKey) == cmd})
 	if ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK || errors.Is(err, ErrUnknown) {
 		partway.Note(ctx, cmd)
 	}
@@ -332,7 +334,7 @@ var errSilent = errors.New("took the call and did not answer in time")
 // onSession makes the message of one try. The server gets a little less time than the
 // try has, so that its own word (queued: not done; proposed: unknown) arrives in time.
 func (r request) onSession(d time.Duration) *wirepb.SessionRequest {
-	msg := &wirepb.SessionRequest{TimeoutMs: max(d*9/10, time.Millisecond).Milliseconds()}
+	msg := &wirepb.SessionRequest{TimeoutMs: max(d*9/10, time.Millisecond).Milliseconds(), OmitValues: r.omitValues}
 	msg.ProtoReflect().SetUnknown(r.encoded) // protobuf sends these bytes as they are
 	return msg
 }

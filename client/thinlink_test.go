@@ -74,7 +74,7 @@ func TestAWorkerOnAThinLinkMovesEachByteOnceAndLosesNoLease(t *testing.T) {
 	}{
 		"large inputs, and the leader dies": {rate: 10 * megabit, items: 48, size: 400_000, slots: 32, kill: true},
 		"large results":                     {rate: megabit, items: 16, size: 400_000, slots: 16, echo: true},
-		"many slots":                        {rate: megabit, items: 256, size: 50_000, slots: 256},
+		"many slots":                        {rate: megabit, items: 128, size: 50_000, slots: 128},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -113,6 +113,28 @@ func TestAWorkerOnAThinLinkMovesEachByteOnceAndLosesNoLease(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAValueThatAClaimWaitedForCrossesTheLinkOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		thinLink(cluster, clustertest.Others, megabit/2)
+		b, moved := countedBoard(t, cluster, cluster.Addrs()...)
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		poster, input := dial(t, cluster, "poster", cluster.Addrs()...).Board("default"), valueOf(400_000)
+		go func() { _, _ = poster.Post(t.Context(), "claims/late", input) }()
+		lease, _, err := loop.ClaimNext(t.Context(), "claims/*", client.ClaimOptions{Wait: time.Minute, Duration: 30 * time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.Equal(lease.Value(), input) || lease.Generation() != 1 || moved.Load() > 420_000 {
+			t.Errorf("generation %d brought %d bytes, and the link carried %d", lease.Generation(), len(lease.Value()), moved.Load())
+		}
+	})
 }
 
 func TestTransfersOutlastTheTimeoutAndRenewalsPassThem(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -73,7 +74,15 @@ func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool, inUs
 	if timed && err == nil && len(granted(cmd, ans.result)) > 0 && time.Since(ans.sentAt) > timeToEnd(ans.result)/10 {
 		// The lease began somewhere within that time, and only the board knows where. The same
 		// command again answers what is left of it.
-		ans, err = ask()
+		first := granted(cmd, ans.result)
+		ctx = withoutValues(ctx, cmd)
+		if ans, err = ask(); err == nil {
+			for _, g := range granted(cmd, ans.result) {
+				if i := slices.IndexFunc(first, g.same); i >= 0 && g.res.ValueGone && g.res.Version == first[i].res.Version {
+					g.res.Value, g.res.ValueGone = first[i].res.Value, first[i].res.ValueGone
+				}
+			}
+		}
 	}
 	if onBoard && (errors.Is(err, ErrNotDone) || errors.Is(err, ErrLimitRequests)) {
 		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, errors.Unwrap(err), "it waited on the board, and then no node told what became of it")
@@ -86,6 +95,11 @@ func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool, inUs
 		l.check(ans.result)
 	}
 	return ans, err
+}
+
+// withoutValues spares the link the values of what one command is granted.
+func withoutValues(ctx context.Context, cmd *boardpb.Command) context.Context {
+	return context.WithValue(ctx, omitValuesKey, cmd)
 }
 
 // settle finds out what became of a claim whose caller left. One that waits is ended.

@@ -15,6 +15,8 @@ const (
 	tryStagger = 25 * time.Millisecond  // less for each further caller: retries in step would round the gap up
 	steadyTime = time.Second            // of writes before the leader fails, and after they go on
 	gapWithin  = 40 * time.Second
+	// A leader that is back sooner has only paused, and raftboard would give the next round's leader more time.
+	lostFor = 2 * time.Second
 )
 
 // gaps knows the longest time between two acknowledged writes, whoever made them.
@@ -81,7 +83,7 @@ func measureFailover(ctx context.Context, p store, how fault) (out outcome, err 
 	}
 	stop()
 	_, out.gap = g.since(struck)
-	return out, back(ctx)
+	return out, errors.Join(pause(ctx, lostFor-time.Since(struck)), back(ctx))
 }
 
 // write goes on whatever happens, as callers do that want their write done.

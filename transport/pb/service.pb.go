@@ -8405,8 +8405,9 @@ type SessionRequest struct {
 	//	*SessionRequest_Read
 	//	*SessionRequest_Cancel
 	Call          isSessionRequest_Call `protobuf_oneof:"call"`
-	More          []*SessionRequest     `protobuf:"bytes,20,rep,name=more,proto3" json:"more,omitempty"`    // further calls; only to a server that said packs
-	Packs         bool                  `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"` // in the first request: several answers may come in one message
+	More          []*SessionRequest     `protobuf:"bytes,20,rep,name=more,proto3" json:"more,omitempty"`                                // further calls; only to a server that said packs
+	Packs         bool                  `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"`                             // in the first request: several answers may come in one message
+	OmitValues    bool                  `protobuf:"varint,22,opt,name=omit_values,json=omitValues,proto3" json:"omit_values,omitempty"` // the caller does not need the values of what is granted; the node may say value_gone instead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8499,6 +8500,13 @@ func (x *SessionRequest) GetMore() []*SessionRequest {
 func (x *SessionRequest) GetPacks() bool {
 	if x != nil {
 		return x.Packs
+	}
+	return false
+}
+
+func (x *SessionRequest) GetOmitValues() bool {
+	if x != nil {
+		return x.OmitValues
 	}
 	return false
 }
@@ -13146,7 +13154,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"LoopAnswer\x12,\n" +
 	"\x04loop\x18\x01 \x01(\v2\x18.raftboard.board.v1.LoopR\x04loop\x121\n" +
 	"\x06leases\x18\x02 \x03(\v2\x19.raftboard.board.v1.LeaseR\x06leases\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"\xa4\x02\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\xc5\x02\n" +
 	"\x0eSessionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -13156,7 +13164,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04read\x18\v \x01(\v2\x19.raftboard.v1.ReadRequestH\x00R\x04read\x12.\n" +
 	"\x06cancel\x18\f \x01(\v2\x14.raftboard.v1.CancelH\x00R\x06cancel\x120\n" +
 	"\x04more\x18\x14 \x03(\v2\x1c.raftboard.v1.SessionRequestR\x04more\x12\x14\n" +
-	"\x05packs\x18\x15 \x01(\bR\x05packsB\x06\n" +
+	"\x05packs\x18\x15 \x01(\bR\x05packs\x12\x1f\n" +
+	"\vomit_values\x18\x16 \x01(\bR\n" +
+	"omitValuesB\x06\n" +
 	"\x04call\"\b\n" +
 	"\x06Cancel\"\xb2\x02\n" +
 	"\x0fSessionResponse\x12\x0e\n" +

@@ -41,13 +41,14 @@ type session struct {
 	stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]
 	packs  bool // the client takes several answers in one message
 
-	asks    *asks
-	gets    []*ask // reads that wait for the next fence
-	answers chan *wirepb.SessionResponse
-	running sync.WaitGroup
-	calls   map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
-	waiting map[uint64]bool               // the calls that wait on a board; they have a limit of their own
-	ready   []*wirepb.SessionResponse     // to be sent
+	asks     *asks
+	gets     []*ask // reads that wait for the next fence
+	answers  chan *wirepb.SessionResponse
+	running  sync.WaitGroup
+	calls    map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
+	waiting  map[uint64]bool               // the calls that wait on a board; they have a limit of their own
+	omitting map[uint64]bool               // the calls that said omit_values
+	ready    []*wirepb.SessionResponse     // to be sent
 }
 
 // Session answers the calls of one stream until the client ends it, or the server
@@ -70,7 +71,7 @@ func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionReques
 		BoardFace: f, actor: actor, stream: stream, asks: newAsks(),
 		answers: make(chan *wirepb.SessionResponse, f.PerSession),
 		calls:   map[uint64]context.CancelFunc{},
-		waiting: map[uint64]bool{},
+		waiting: map[uint64]bool{}, omitting: map[uint64]bool{},
 	}
 	defer c.running.Wait()
 	defer cancel()
@@ -167,6 +168,7 @@ func (c *session) flush(ctx context.Context) error {
 	}
 	c.settle(ctx)
 	c.readGets(ctx)
+	c.omitValues()
 	for ready := c.ready; len(ready) > 0; {
 		most := 1
 		if c.packs {
@@ -187,6 +189,24 @@ func (c *session) flush(ctx context.Context) error {
 	clear(c.ready)
 	c.ready = c.ready[:0]
 	return nil
+}
+
+// omitValues takes the values out of the grants whose callers do not need them.
+func (c *session) omitValues() {
+	for _, answer := range c.ready {
+		if !c.omitting[answer.Id] {
+			continue
+		}
+		delete(c.omitting, answer.Id)
+		if applied := answer.GetApplied(); applied.GetResult().GetOutcome() == boardpb.Outcome_OUTCOME_OK {
+			applied.Result = proto.CloneOf(applied.Result) // another try of the same claim may wait for it
+			for _, r := range append([]*boardpb.Result{applied.Result}, applied.Result.Results...) {
+				if r.Generation > 0 && len(r.Value) > 0 {
+					r.Value, r.ValueGone = nil, true
+				}
+			}
+		}
+	}
 }
 
 // moreField is the number of SessionResponse.more.
@@ -267,6 +287,9 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	if refused := c.refuse(request, leaving); refused != nil {
 		c.ready = append(c.ready, c.refusal(request, refused))
 		return
+	}
+	if request.OmitValues {
+		c.omitting[request.Id] = true
 	}
 	timeout := limits.DefaultCallTimeout
 	if request.TimeoutMs > 0 {

@@ -93,7 +93,7 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&g.noHeaders, "no-headers", false, "leave out the line of column names")
 	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "print no hints, warnings or progress, except notices of lost data")
 	fs.BoolVarP(&g.Verbose, "verbose", "v", false, "say on stderr which node is used")
-	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "give up on a call after this long")
+	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "give up on a call after this long, unless it is still moving data")
 	fs.DurationVar(&g.leaderWait, "leader-wait", 0, "wait this long for a leader when there is none (default 4s)")
 	fs.StringVar(&g.color, "color", "auto", "when to use colors: auto, always or never")
 	fs.StringVar(&g.consistency, "consistency", "linearizable",
