@@ -74,6 +74,9 @@ func Demanded(run history.Run) Demand {
 	if run.Time > 0 {
 		d.BeforeFault = max(int(float64(run.Rate)*Baseline(run.Time).Seconds()*leastOfRate), leastBefore)
 	}
+	if run.Network != "" { // each client waits for its answers, so the distance sets the rate
+		d.BeforeFault = min(d.BeforeFault, leastBefore)
+	}
 	return d
 }
 
@@ -115,6 +118,8 @@ func faultsOf(nemesis string) []string {
 		return nil
 	case "members":
 		return []string{"transfer", "demote", "remove", "add"}
+	case "outage":
+		return []string{"kill"}
 	case "upgrade":
 		return []string{"switch"}
 	}

@@ -35,7 +35,7 @@ func Globals(h *history.History, a *Order) (found []Finding) {
 		}
 		found = append(found, violation(checker, "%s on %s at %v: %s", n.Kind, cmp.Or(n.Node, "the harness"), n.At.Round(time.Millisecond), n.Text))
 	}
-	return append(found, progress(h, a)...)
+	return slices.Concat(found, progress(h, a), steady(h, a))
 }
 
 // end is where the newest life of a node stands.

@@ -23,6 +23,8 @@ func boardRules() []Rule {
 		{"G5", "no node panics, leaks or ends without a fault that explains it"},
 		{"G6", "calls succeed while a majority is connected, and soon after the heal"},
 		{"G7", "the run proves something: every fault has a witness, enough was done, needed states were met, all was recorded"},
+		{"G8", "with --network, a connected majority never goes 6 s without a commit after a client has sent a write"},
+		{"G9", "with --network, a healthy leader stays: only a fault in the last 15 s explains an election"},
 		{"D1", "a node whose state differs stops, and says so"},
 		{"D2", "where a leader lacks committed entries, a node stops and names that cause"},
 		{"R1", "every key is linearizable, value and version together; text is read back byte for byte"},

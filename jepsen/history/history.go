@@ -40,6 +40,7 @@ type Run struct {
 	LogStore string        `json:"log_store,omitempty"` // of the nodes, where it was chosen
 	TLS      bool          `json:"tls,omitempty"`       // everything was encrypted
 	Auth     string        `json:"auth,omitempty"`      // "token": the nodes checked credentials
+	Network  string        `json:"network,omitempty"`   // the profile of the links between nodes
 	Version  string        `json:"version,omitempty"`
 	Rerun    string        `json:"rerun,omitempty"` // the command line that runs it again
 	Began    time.Time     `json:"began,omitzero"`  // wall clock of the harness, for people

@@ -43,6 +43,7 @@ func All() []Nemesis {
 		{Name: "slow", ID: "N5", What: "delay, jitter, loss, a slow link", Needs: Needs{Relay: true}, do: slow},
 		{Name: "replay", ID: "N6", What: "requests are sent again seconds later, to another node", do: replay},
 		{Name: "kill", ID: "N7", What: "kill -9 of one node, the leader, a majority, all; restart storms", do: kill},
+		{Name: "outage", ID: "N7", What: "the first node is killed, and stays down for 30 s", do: outage},
 		{Name: "pause", ID: "N8", What: "the leader, one node or a majority stops and goes on", do: pause},
 		{Name: "power", ID: "N9", What: "one or all lose power, also while others are paused: what was not synced is lost", Needs: Needs{Power: true}, do: power},
 		{Name: "disk", ID: "N10", What: "a disk is slow, hangs, is full or fails", Needs: Needs{Power: true}, do: disk},

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"raftboard/internal/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/workload"
@@ -36,6 +37,7 @@ type Options struct {
 	Auth                            string // "token": credentials are checked, and each client has one; it needs TLS
 	SnapshotThreshold, TrailingLogs uint64
 	SnapshotInterval                time.Duration
+	Network                         string // the profile of the links between nodes, such as "regions"
 }
 
 func (o Options) validate() error {
@@ -44,6 +46,8 @@ func (o Options) validate() error {
 		return fmt.Errorf("netns: %d nodes: 3 or 5", o.Nodes)
 	case o.Log == nil || o.Binary == "" || o.Dir == "":
 		return errors.New("netns: Log, Binary and Dir must be given")
+	case o.Network != "" && o.Relay:
+		return errors.New("netns: the relay would bypass the links of Network: choose one of them")
 	case o.Auth != "" && !o.TLS:
 		return errors.New("netns: credentials are sent over TLS alone")
 	}
@@ -64,6 +68,7 @@ type Cluster struct {
 	joints joints
 	faces  faces
 	relay  *relay
+	far    *wan.Network // nil without Options.Network
 	secure secure
 	tokens *tokens // nil: callers state their names
 
@@ -99,10 +104,17 @@ func Start(ctx context.Context, opt Options) (*Cluster, error) {
 	if _, err := os.Lstat(filepath.Join(dir, "n1")); err == nil {
 		return nil, fmt.Errorf("netns: %s holds an earlier run: give an empty directory", dir)
 	}
+	links, err := wan.ByName(opt.Network)
+	if err != nil {
+		return nil, err
+	}
 	c := &Cluster{opt: opt, dir: dir, gates: map[[2]int]*gate{}, holds: map[string][2]*gate{}}
 	c.joints.all = map[*joint]struct{}{}
 	c.faces.conns = map[faceKey]face{}
 	c.relay = newRelay(c)
+	if links != nil {
+		c.far = wan.New(links)
+	}
 	err = c.makeHub()
 	if err == nil && opt.TLS {
 		c.secure, err = newSecure(dir)
@@ -286,6 +298,9 @@ func (c *Cluster) Close() error {
 	}
 	for _, n := range nodes {
 		err = errors.Join(err, n.close())
+	}
+	if c.far != nil {
+		err = errors.Join(err, c.far.Close())
 	}
 	if c.hub != nil {
 		err = errors.Join(err, c.hub.close())

@@ -77,6 +77,9 @@ func (n *node) plug() (err error) {
 	if err == nil {
 		n.wall, err = newWall(n.space, "")
 	}
+	if err == nil && n.c.far != nil {
+		err = n.c.far.Attach(n.space.file.Name(), nodeAddr(n.index))
+	}
 	if err == nil && n.c.opt.Relay {
 		err = n.c.relay.join(n)
 	}

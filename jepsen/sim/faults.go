@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,9 +45,22 @@ func (r *Run) Link(a, b int, s nemesis.Shape) error {
 	if err != nil {
 		return err
 	}
+	if r.links != nil && a != nemesis.Clients && b != nemesis.Clients {
+		base := r.links(a, b) // a fault comes on top of the network's profile
+		s.Delay, s.Jitter, s.Loss = s.Delay+base.Delay, s.Jitter+base.Jitter, s.Loss+base.Loss
+		s.Rate = min(cmp.Or(s.Rate, base.Rate), cmp.Or(base.Rate, s.Rate))
+	}
 	r.servers.Net.SetShape(from, to, clustertest.Shape{Cut: s.Cut || s.Hold, Reset: s.Reset, Delay: s.Delay, Jitter: s.Jitter,
 		Loss: s.Loss, Rate: s.Rate})
 	return nil
+}
+
+// connect gives a new node its links to the earlier ones.
+func (r *Run) connect(node int) (err error) {
+	for other := range node {
+		err = errors.Join(err, r.Link(node, other, nemesis.Shape{}), r.Link(other, node, nemesis.Shape{}))
+	}
+	return err
 }
 
 // Break implements nemesis.Target.

@@ -13,6 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/fsm"
 	"raftboard/internal/gateway"
+	"raftboard/internal/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted"
@@ -32,6 +33,10 @@ type Options struct {
 	Compact bool
 	// HTTP makes the nodes serve HTTP too.
 	HTTP bool
+	// Network is the profile of the links between nodes, such as "regions".
+	Network string
+	// Timing gives every node these timeouts. The zero value leaves them to the nodes.
+	Timing node.Timing
 }
 
 // With Compact a log is cut every second or two, to a few entries behind the oldest snapshot.
@@ -46,6 +51,7 @@ type Run struct {
 	Log *history.Log
 
 	o       Options
+	links   wan.Links // nil without Options.Network
 	servers *clustertest.Servers
 
 	mu    sync.Mutex
@@ -68,16 +74,21 @@ type face struct {
 // Open makes the nodes of a new cluster inside a bubble, starts them, and waits until all are
 // ready and know each other. Close must be called also when it fails, unless there is no Run.
 func Open(log *history.Log, o Options) (*Run, error) {
-	r := &Run{Log: log, o: o, faces: map[face]wirepb.BoardClient{}}
+	links, err := wan.ByName(o.Network)
+	if err != nil {
+		return nil, err
+	}
+	r := &Run{Log: log, o: o, links: links, faces: map[face]wirepb.BoardClient{}}
 	servers, err := clustertest.Open(clustertest.Options{Nodes: o.Nodes, Hop: o.Hop, Dir: o.Dir, Configure: r.configure, Died: r.died})
 	if err != nil {
 		return nil, err
 	}
 	r.servers = servers
-	for range servers.Count() {
+	for i := range servers.Count() {
 		r.seats = append(r.seats, newSeat())
+		err = errors.Join(err, r.connect(i))
 	}
-	return r, servers.Found()
+	return r, errors.Join(err, servers.Found())
 }
 
 // NoteDeaths notes every death that nobody has asked about. It is called when the run is over,
@@ -103,6 +114,7 @@ func (r *Run) configure(i int, cfg *transport.Config) {
 		r.servers.Member(i).Disk.Lazy(true)
 	}
 	cfg.Version = version
+	cfg.Timing = r.o.Timing
 	cfg.Clock = s.clock.seam()
 	cfg.Trace = func(record fsm.TraceRecord) { r.Log.Applied(name, life, record) }
 	cfg.Roles = func(c node.RoleChange) {

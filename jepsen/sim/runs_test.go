@@ -18,6 +18,7 @@ import (
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/sim"
 	"raftboard/jepsen/suite"
+	"raftboard/node"
 )
 
 // realPatience is how much real time a run may take: one that needs more stands still in a
@@ -102,7 +103,9 @@ func one(t *testing.T, r *suite.Request, p suite.Plan) (o suite.Outcome) {
 }
 
 // record makes one run in a bubble of its own.
-func record(t *testing.T, p suite.Plan) (rec suite.Recording) {
+func record(t *testing.T, p suite.Plan) suite.Recording { return recordWith(t, p, node.Timing{}) }
+
+func recordWith(t *testing.T, p suite.Plan, timing node.Timing) (rec suite.Recording) {
 	dir, err := os.MkdirTemp(scratch(), "raftboard-sim-")
 	if err != nil {
 		return suite.Recording{Err: err}
@@ -110,7 +113,8 @@ func record(t *testing.T, p suite.Plan) (rec suite.Recording) {
 	defer os.RemoveAll(dir)
 	left := bubble(t, func() {
 		log := history.NewLog(p.Describe())
-		run, err := sim.Open(log, sim.Options{Nodes: p.Nodes, Hop: hop(p.Seed), Dir: dir, Compact: p.Needs().Compact, HTTP: p.Describe().OverHTTP()})
+		run, err := sim.Open(log, sim.Options{Nodes: p.Nodes, Hop: hop(p.Seed), Dir: dir, Compact: p.Needs().Compact, HTTP: p.Describe().OverHTTP(),
+			Network: p.Network, Timing: timing})
 		if run != nil {
 			defer run.Close()
 		}

@@ -258,7 +258,7 @@ func (r *Run) Add(name string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return m.Index, r.Start(m.Index)
+	return m.Index, errors.Join(r.connect(m.Index), r.Start(m.Index))
 }
 
 // Retire implements nemesis.Target.

@@ -127,7 +127,7 @@ func Load(dir string) (*history.History, error) {
 func PlanOf(h *history.History) Plan {
 	r := h.Run
 	return Plan{Driver: r.Driver, Workload: r.Workload, Nemeses: strings.Split(r.Nemesis, ","), Nodes: len(r.Nodes),
-		Time: r.Time, Rate: r.Rate, Seed: r.Seed, Mutant: r.Mutant, LogStore: r.LogStore, TLS: r.TLS, Auth: r.Auth}
+		Time: r.Time, Rate: r.Rate, Seed: r.Seed, Mutant: r.Mutant, LogStore: r.LogStore, TLS: r.TLS, Auth: r.Auth, Network: r.Network}
 }
 
 // Line is the outcome in one line, for people.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/internal/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted/table"
@@ -38,6 +39,7 @@ type Plan struct {
 	LogStore string        `json:"log_store,omitempty"` // of the nodes, as --log-store of raftboard serve; "" is their default
 	TLS      bool          `json:"tls,omitempty"`       // everything is encrypted
 	Auth     string        `json:"auth,omitempty"`      // "token": the nodes check credentials; "": callers state their names
+	Network  string        `json:"network,omitempty"`   // the profile of the links between nodes; "" leaves them fast
 }
 
 // Complete fills in what was left open and says what cannot be run.
@@ -54,10 +56,14 @@ func (p Plan) Complete() (Plan, error) {
 	if p.Driver == Netns {
 		rate, lasts = 200, 60*time.Second
 	}
+	if p.Network != "" {
+		rate, lasts = 50, time.Minute
+	}
 	p.Rate, p.Time = cmp.Or(p.Rate, rate), cmp.Or(p.Time, lasts)
 	_, err := workload.New(p.Workload)
 	_, err2 := nemesis.ByName(p.Nemeses...)
-	err = errors.Join(err, err2, table.CheckFault(p.Fault))
+	_, err3 := wan.ByName(p.Network)
+	err = errors.Join(err, err2, err3, table.CheckFault(p.Fault))
 	if m, known := table.ByName(p.Mutant); p.Mutant != "" && !known {
 		err = errors.Join(err, fmt.Errorf("no planted bug %q: see list bugs", p.Mutant))
 	} else if m.Open != "" {
@@ -68,6 +74,8 @@ func (p Plan) Complete() (Plan, error) {
 		err = errors.Join(err, fmt.Errorf("no driver %q: there are %s and %s", p.Driver, Sim, Netns))
 	case p.LogStore != "" && (p.Driver != Netns || !slices.Contains([]string{node.BoltLog, node.WALLog}, p.LogStore)):
 		err = errors.Join(err, fmt.Errorf("the log store %q: there are %s and %s, with --driver netns", p.LogStore, node.BoltLog, node.WALLog))
+	case p.Network != "" && p.Driver == Netns && p.Needs().Relay:
+		err = errors.Join(err, errors.New("on netns, the nemeses one-way and slow use a relay that bypasses the links of --network: use --driver sim"))
 	case p.TLS && p.Driver != Netns:
 		err = errors.Join(err, errors.New("--tls goes with --driver netns"))
 	case p.Auth != "" && p.Auth != transport.AuthToken:
@@ -120,7 +128,13 @@ func (p Plan) Needs() (n nemesis.Needs) {
 }
 
 // Cell names workload and nemeses: "work × kill,pause".
-func (p Plan) Cell() string { return p.Workload + " × " + strings.Join(p.Nemeses, ",") }
+func (p Plan) Cell() string {
+	cell := p.Workload + " × " + strings.Join(p.Nemeses, ",")
+	if p.Network != "" {
+		cell += " over " + p.Network
+	}
+	return cell
+}
 
 // Name is a file name for it. Plans that differ in what is run have different names; the
 // version of the source is not part of it.
@@ -143,6 +157,9 @@ func (p Plan) Name() string {
 	}
 	if p.Auth != "" {
 		name += "-" + p.Auth
+	}
+	if p.Network != "" {
+		name += "-" + p.Network
 	}
 	return name
 }
@@ -177,6 +194,9 @@ func (p Plan) Rerun() string {
 	if p.Auth != "" {
 		line += " --auth " + p.Auth
 	}
+	if p.Network != "" {
+		line += " --network " + p.Network
+	}
 	return line
 }
 
@@ -188,7 +208,7 @@ func (p Plan) Describe() history.Run {
 	}
 	return history.Run{Workload: p.Workload, Nemesis: strings.Join(p.Nemeses, ","), Driver: p.Driver, Board: Board,
 		Nodes: nodes, Seed: p.Seed, Time: p.Time, Rate: p.Rate, Mutant: p.Mutant, LogStore: p.LogStore, TLS: p.TLS, Auth: p.Auth,
-		Version: p.Version, Rerun: p.Rerun()}
+		Network: p.Network, Version: p.Version, Rerun: p.Rerun()}
 }
 
 // Board is the one that workloads work on.

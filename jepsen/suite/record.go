@@ -104,6 +104,7 @@ func NotTested() []string {
 	return []string{
 		"more than five nodes, and nodes on machines whose clocks, disks and networks fail together in other ways than here",
 		"links with more than two seconds of delay, and routes that change while a connection is open",
+		"clients that are far from the nodes for a whole run: --network shapes only the links between nodes",
 		"disks that acknowledge a sync and lose it (power loss here loses only what was not synced)",
 		"memory that flips a bit in a process that runs",
 		"citations, reads at an earlier rev, phases and their conflicts, forks, exports, who read what, of files directories that are moved, notices" +

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/internal/wan"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted/table"
@@ -18,10 +19,11 @@ import (
 
 func listCommand() *cobra.Command {
 	var output string
-	c := &cobra.Command{Use: "list [checkers|bugs|points]", Short: "Workloads, nemeses and the cells of the matrix; what checkers demand; what can be planted",
-		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{"checkers", "bugs", "points"},
+	c := &cobra.Command{Use: "list [checkers|bugs|points|networks]", Short: "Workloads, nemeses and the cells of the matrix; what checkers demand; what can be planted",
+		Args: cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs), ValidArgs: []string{"checkers", "bugs", "points", "networks"},
 		Long: "Without an argument: nemeses, workloads, and the cells of the grid. checkers: what each code (R1, G7 …)\n" +
-			"demands. bugs: what --mutant plants. points: where --fault strikes. With -o json always all of it.",
+			"demands. bugs: what --mutant plants. points: where --fault strikes.\n" +
+			"networks: what --network takes. With -o json always all of it.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkOutput(output); err != nil {
 				return err
@@ -29,7 +31,7 @@ func listCommand() *cobra.Command {
 			if output == "json" {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{
 					"workloads": workload.Names(), "nemeses": nemesisNames(), "cells": suite.Grid(),
-					"checkers": check.Rules(), "bugs": table.Mutants(), "points": table.Points()})
+					"checkers": check.Rules(), "bugs": table.Mutants(), "points": table.Points(), "networks": wan.Profiles()})
 			}
 			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
 			switch strings.Join(args, "") {
@@ -51,6 +53,11 @@ func listCommand() *cobra.Command {
 				fmt.Fprintln(w, "POINT\tWHERE\tWITH eio, short OR hit")
 				for _, p := range table.Points() {
 					fmt.Fprintf(w, "%s\t%s\t%s\n", p.Name, p.What, p.Asks)
+				}
+			case "networks":
+				_, _ = fmt.Fprintln(w, "NETWORK\tROUND TRIP, LOSS AND RATE BETWEEN NODES") // Flush reports an error
+				for _, p := range wan.Profiles() {
+					_, _ = fmt.Fprintf(w, "%s\t%s\n", p.Name, p.What)
 				}
 			default:
 				listGrid(w)

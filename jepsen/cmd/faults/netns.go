@@ -51,7 +51,7 @@ func runNetns(ctx context.Context, b *builds, p suite.Plan, dir string, keepAll 
 // also when it is told to end in the middle. The directory is held by the caller.
 func realRun(ctx context.Context, b *builds, p suite.Plan, dir string) (_ *history.History, err error) {
 	needs := p.Needs()
-	o := netns.Options{Nodes: p.Nodes, Dir: dir, Relay: needs.Relay, PowerDisks: needs.Power, Tagged: needs.Tagged, LogStore: p.LogStore, TLS: p.TLS, Auth: p.Auth}
+	o := netns.Options{Nodes: p.Nodes, Dir: dir, Relay: needs.Relay, PowerDisks: needs.Power, Tagged: needs.Tagged, LogStore: p.LogStore, TLS: p.TLS, Auth: p.Auth, Network: p.Network}
 	if o.Binary, err = b.server(needs.Tagged, false); err != nil {
 		return nil, err
 	}
@@ -91,7 +91,8 @@ func delegate(ctx context.Context, b *builds, p suite.Plan, dir string) suite.Ou
 	}
 	args := []string{"run", "-o", "json", "--dir", dir, "--driver", p.Driver, "--workload", p.Workload,
 		"--nemesis", strings.Join(p.Nemeses, ","), "--nodes", fmt.Sprint(p.Nodes), "--time", p.Time.String(),
-		"--rate", fmt.Sprint(p.Rate), "--seed", fmt.Sprint(p.Seed), "--mutant", p.Mutant, "--fault", p.Fault, "--log-store", p.LogStore, fmt.Sprintf("--tls=%v", p.TLS), "--auth", p.Auth}
+		"--rate", fmt.Sprint(p.Rate), "--seed", fmt.Sprint(p.Seed), "--mutant", p.Mutant, "--fault", p.Fault, "--log-store", p.LogStore, fmt.Sprintf("--tls=%v", p.TLS), "--auth", p.Auth,
+		"--network", p.Network}
 	cmd := exec.CommandContext(ctx, self, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it has a cluster to take away
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                 // and a Ctrl-C that came twice would not let it

@@ -1,0 +1,69 @@
+package check
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"raftboard/jepsen/history"
+)
+
+// longestStall allows for a packet that is lost three times in a row at a round trip of 400 ms.
+const longestStall = 6 * time.Second
+
+// steady is G8 and G9: distance, loss and a thin link are no faults, so the cluster must work on through them.
+func steady(h *history.History, a *Order) (found []Finding) {
+	if h.Run.Network == "" || len(h.Ops) == 0 {
+		return nil
+	}
+	nodes := members(h, a)
+	ops, commits := answerablesOf(h, nodes), commitTimes(h)
+	for _, s := range quiet(h, 0, len(nodes)) {
+		if s.from == 0 {
+			s.from = h.Ops[0].Invoke // the cluster was founded before the load began
+		} else {
+			s.from += cmp.Or(h.Run.Failover, failover)
+		}
+		if s.from < s.to {
+			found = slices.Concat(found, s.stalls(ops, commits), s.elections(h.Roles))
+		}
+	}
+	return found
+}
+
+// commitTimes lists, in order, when each entry was first applied. A node that replays its log commits nothing.
+func commitTimes(h *history.History) []time.Duration {
+	first := map[uint64]time.Duration{}
+	for i := range h.Applied {
+		r := &h.Applied[i]
+		if at, seen := first[r.Index]; !seen || r.At < at {
+			first[r.Index] = r.At
+		}
+	}
+	return slices.Sorted(maps.Values(first))
+}
+
+// stalls reports the first write after which nothing was committed for too long.
+func (s span) stalls(ops []*history.Op, commits []time.Duration) []Finding {
+	for _, op := range ops {
+		due := op.Invoke + longestStall
+		if op.Kind.Reads() || op.Invoke < s.from || due > s.to || answered(op) && op.Return <= due {
+			continue
+		}
+		if next, _ := slices.BinarySearch(commits, op.Invoke); next == len(commits) || commits[next] > due {
+			return []Finding{violation("G8", "a majority was connected, and committed nothing for %v after the %s of %s at %v",
+				longestStall, op.Kind, op.Client, op.Invoke).of(op.ID)}
+		}
+	}
+	return nil
+}
+
+func (s span) elections(roles []history.Role) (found []Finding) {
+	for _, r := range roles {
+		if r.Role == "leader" && r.At > s.from && r.At < s.to {
+			found = append(found, violation("G9", "%s was elected for term %d at %v, and no fault explains it", r.Node, r.Term, r.At))
+		}
+	}
+	return found
+}

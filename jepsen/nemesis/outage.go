@@ -1,0 +1,29 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// outageLasts is twice the time that the checkers allow for a failover, so that they can judge the second half.
+const outageLasts = 30 * time.Second
+
+// outage keeps the first node down. In the network "regions", every majority then needs a far link.
+func outage(ctx context.Context, h *Hand, _ time.Duration) error {
+	nodes := h.live()[:1]
+	free, ok := h.take(nodes, false)
+	if !ok {
+		return nil
+	}
+	defer free()
+	moved := h.watchLeader(ctx)
+	f := h.begin("kill", "N7", nodes)
+	err := each(nodes, h.kill)
+	rest(ctx, outageLasts)
+	witness := ""
+	if h.silent(ctx, nodes) == len(nodes) {
+		witness = join("it did not answer after "+outageLasts.String(), moved())
+	}
+	return h.end(f, witness, errors.Join(err, each(nodes, h.start), h.ready(ctx, down*h.Timeout, nodes...)))
+}
