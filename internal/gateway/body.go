@@ -34,7 +34,7 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 		n, err = io.ReadFull(r.Body, body)
 		body = body[:n]
 	} else if r.ContentLength <= maxBodyBytes {
-		body, err = io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1))
+		body, err = io.ReadAll(io.LimitReader(&pacedBody{body: r.Body, control: http.NewResponseController(w)}, maxBodyBytes+1))
 	}
 	switch {
 	case r.ContentLength > maxBodyBytes || len(body) > maxBodyBytes:
@@ -42,7 +42,7 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 			Message: fmt.Sprintf("the body is larger than %d bytes", maxBodyBytes), Hint: "split it over several requests"})
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		problem.WriteStatus(w, http.StatusRequestTimeout, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
-			Message: fmt.Sprintf("only %d bytes of the body arrived in time", len(body)), Hint: "send the whole request within 10 seconds"})
+			Message: fmt.Sprintf("only %d bytes of the body arrived in time", len(body)), Hint: "send a body of up to 16 KiB within 10 seconds, and 32 KiB of a larger one every 30 seconds"})
 	case err != nil:
 		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
 			Message: "the body cannot be read: " + err.Error(), Hint: "send the request again"})

@@ -15,9 +15,9 @@ import (
 func batchRoutes() group {
 	return group{name: "batches", about: "Several items of a queue in one commit. Each lease also works with the routes of a single claim.", routes: []route{
 		{method: "POST", path: onBoard + "/claims/batch", id: "claimBatch", summary: "Claim up to count items of a queue",
-			handler: handle(claimBatch), answer: "outcome rev:int replayed?:bool loop claims:[Grant] no_more?:BatchItem"},
+			handler: handle(claimBatch), answer: "outcome rev:int replayed?:bool loop claims:[Grant] renew?:Renew no_more?:BatchItem"},
 		{method: "POST", path: onBoard + "/claims/finish", id: "finishBatch", summary: "Complete, fail or release several items, and optionally claim the next",
-			handler: handle(finishBatch), answer: "...BatchOutcomes loop? claims?:[Grant] no_more?:BatchItem"},
+			handler: handle(finishBatch), answer: "...BatchOutcomes loop? claims?:[Grant] renew?:Renew no_more?:BatchItem"},
 		{method: "POST", path: onBoard + "/claims/heartbeat", id: "renewBatch", summary: "Renew several leases",
 			handler: handle(renewBatch), answer: "BatchOutcomes"},
 	}, shapes: map[string]string{
@@ -173,7 +173,7 @@ func (q *request) grantsJSON(got lease.Batch) (o jsonform.Object) {
 	if len(got.Grants) > 0 {
 		o.Add("loop", got.Grants[0].Handle.Loop)
 	}
-	o.Add("claims", jsonform.Each(got.Grants, grantJSON))
+	o.Add("claims", jsonform.Each(got.Grants, q.grantJSON))
 	if got.Missing != nil {
 		o.Add("no_more", problem.Item(q.call(), got.Missing))
 	}

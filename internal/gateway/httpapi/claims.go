@@ -24,13 +24,14 @@ func claimRoutes() group {
 		{method: "POST", path: one + "/heartbeat", id: "renewClaim", summary: "Renew a lease",
 			handler: handle(renewClaim), answer: "Result"},
 		{method: "POST", path: one + "/complete", id: "completeClaim", summary: "Store a result and mark the item as done, and optionally claim the next",
-			handler: handle(completeClaim), answer: "...Result claim?:NextClaim"},
+			handler: handle(completeClaim), answer: "...Result claim?:NextClaim renew?:Renew"},
 		{method: "POST", path: one + "/fail", id: "failClaim", summary: "Give an item back with a reason, or park it",
 			handler: handle(failClaim), answer: "Result"},
 		{method: "POST", path: one + "/release", id: "releaseClaim", summary: "Give a lease back",
 			handler: handle(releaseClaim), answer: "Result"},
 	}, shapes: map[string]string{
-		"Grant":      "...Result loop lease attempt:int input?:any input_gone?:bool",
+		"Grant":      "...Result loop lease attempt:int input?:any input_gone?:bool value_is_input?:bool renew?:Renew",
+		"Renew":      "leases:[string] ttl_ms:int",
 		"NextClaim":  "...Grant loop? lease? attempt?:int",
 		"EndedClaim": "lease ...Ended",
 		"Claim":      "...Lease lease?",
@@ -65,10 +66,10 @@ func claim(q *request, in *struct {
 		}
 		return nil, refuse(res)
 	case len(in.Keys) == 0:
-		return grantJSON(grants[0]), nil
+		return q.grantJSON(grants[0]), nil
 	}
 	o := slices.DeleteFunc(jsonform.Result(res), func(f jsonform.Field) bool { return f.Name == "results" })
-	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, grantJSON))...), nil
+	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, q.grantJSON))...), nil
 }
 
 // claimant is who for a claim, which may name its loop in the body too.
@@ -79,10 +80,13 @@ func (q *request) claimant(in inLoop, bodyLoop string) (lease.Caller, error) {
 	return q.who(inLoop{Loop: cmp.Or(in.Loop, bodyLoop)}), nil
 }
 
-func grantJSON(g lease.Grant) jsonform.Object {
+func (q *request) grantJSON(g lease.Grant) jsonform.Object {
 	o := append(jsonform.Result(g.Result), jsonform.Obj("loop", g.Handle.Loop, "lease", g.Handle.String(), "attempt", g.Attempt)...)
 	o.AddSet("input", jsonform.Raw(g.Input))
 	o.AddSet("input_gone", g.InputGone)
+	if q.r.Header.Get(headerLeanGrants) == "true" {
+		return q.lean.add(g, o)
+	}
 	return o
 }
 
@@ -236,7 +240,7 @@ func completeClaim(q *request, in *struct {
 	case err != nil:
 		return nil, err
 	case len(done.Grants) > 0:
-		o.Add("claim", grantJSON(done.Grants[0]))
+		o.Add("claim", q.grantJSON(done.Grants[0]))
 	case done.Claim.GetCode() != boardpb.Code_CODE_UNSPECIFIED:
 		o.Add("claim", problem.Part(done.Claim))
 	case done.Claim != nil:

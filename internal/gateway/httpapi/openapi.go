@@ -56,6 +56,7 @@ func components(named shapes) object {
 		headerIdempotencyKey: "Up to 64 bytes that identify this write. For one hour, a repeat gets the first answer and changes nothing.",
 		headerIncarnation:    "Refuse with 410 unless the board still has this incarnation.",
 		headerCallID:         "Up to 128 bytes that appear as call_id in the events of this request.",
+		headerLeanGrants:     "With true, a large grant has value_is_input instead of a value that repeats its input, and the answer begins with renew.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
 	} {
 		parameters[name] = parameter("header", name, false, typeSchema("string"), doc)
@@ -112,6 +113,9 @@ func (r *route) parameters() []object {
 	}
 	if r.method != http.MethodGet {
 		list = append(list, reference("parameters", headerIdempotencyKey), reference("parameters", headerCallID))
+	}
+	if strings.Contains(r.answer, "Grant") || strings.Contains(r.answer, "NextClaim") {
+		list = append(list, reference("parameters", headerLeanGrants))
 	}
 	add := func(in string, fields []field) {
 		for _, f := range fields {

@@ -50,6 +50,7 @@ type request struct {
 	endpoint *endpoint
 	segments []string
 	replay   *caller.Replay
+	lean     leanGrants
 	shown    stamp // the revision that a feed has read, which q.board does not learn of
 }
 
@@ -65,7 +66,7 @@ func (q *request) serve() {
 		if answer.Get("replayed") == true {
 			q.w.Header().Set(headerReplayed, "true")
 		}
-		q.send(mediaJSON, append(jsonform.AppendJSON(make([]byte, 0, 256), answer, false), '\n'))
+		q.send(mediaJSON, append(jsonform.AppendJSON(make([]byte, 0, 256), q.lean.announce(answer), false), '\n'))
 	case !errors.Is(err, errAnswered):
 		q.sendProblem(err)
 	}

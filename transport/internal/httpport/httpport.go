@@ -32,7 +32,8 @@ import (
 
 const (
 	httpHeaderTime  = 5 * time.Second
-	httpRequestTime = 10 * time.Second // for headers and body together
+	httpRequestTime = 10 * time.Second // for headers and body together; the gateway extends it while a large body keeps coming
+	httpStallTime   = 30 * time.Second // in which an HTTP/2 connection takes no byte
 	httpIdleTime    = 2 * time.Minute
 	// httpDrainTime lets ordinary requests finish at a node that stops. Those that wait are cancelled after it.
 	httpDrainTime = time.Second
@@ -83,7 +84,7 @@ func (p *Port) Open(ctx context.Context, listener net.Listener, gateway func(inp
 	p.server = &http.Server{
 		Handler: p, ErrorLog: log.New(httpLog{p, listener.Addr().String()}, "", 0), MaxHeaderBytes: limits.MaxHeaderBytes,
 		ReadHeaderTimeout: httpHeaderTime, ReadTimeout: httpRequestTime, IdleTimeout: httpIdleTime,
-		HTTP2:       &http.HTTP2Config{WriteByteTimeout: limits.SlowAfter},
+		HTTP2:       &http.HTTP2Config{WriteByteTimeout: httpStallTime},
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, httpConnKey{}, &httpConn{opened: time.Now(), peer: peer.Peer{Addr: c.RemoteAddr()}})

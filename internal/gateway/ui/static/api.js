@@ -1,6 +1,6 @@
 // Calls to the node. The token stays in this tab's storage and travels only in a header.
 
-const READ_TIMEOUT_MS = 8000; // longer than a node waits for a majority
+const READ_TIMEOUT_MS = 8000; // without a byte; longer than a node waits for a majority
 const STREAM_SILENCE_MS = 45000;
 
 /** A refusal by the node. The status is 0 if the node did not answer. */
@@ -57,8 +57,19 @@ let proxied = false;
 /** Whether the answers come through a proxy, which names itself in a header that a node does not send. */
 export const behindProxy = () => proxied;
 
+/** Reads a body, and calls `moved` for each part of it. @param {Response} response @param {() => void} moved */
+async function textOf(response, moved) {
+  const chunks = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let text = ""; ; ) {
+    moved();
+    const chunk = await chunks?.read();
+    if (!chunk || chunk.done) return text;
+    text += chunk.value;
+  }
+}
+
 /** @param {string} url @param {RequestInit} init */
-async function call(url, init) {
+async function call(url, init, moved = () => {}) {
   let detail = "the node did not answer";
   try {
     const response = await send(url, init);
@@ -69,7 +80,7 @@ async function call(url, init) {
       }
       detail += `, and a proxy answered ${response.status}`;
     }
-    const body = parse(await response.text()); // fails on a proxy's error page
+    const body = parse(await textOf(response, moved)); // fails on a proxy's error page
     if (!response.ok) throw new Problem(response.status, body);
     return body;
   } catch (error) {
@@ -81,8 +92,17 @@ async function call(url, init) {
 /** @param {string} board @param {AbortSignal[]} signals @returns {Get} */
 export const reader =
   (board, ...signals) =>
-  async (path, params = {}) =>
-    call(urlOf(board, path) + queryString(params), { signal: AbortSignal.any([...signals, AbortSignal.timeout(READ_TIMEOUT_MS)]) });
+  async (path, params = {}) => {
+    const silence = new AbortController();
+    let timer = 0;
+    const moved = () => {
+      clearTimeout(timer);
+      timer = setTimeout(() => silence.abort(), READ_TIMEOUT_MS);
+    };
+    moved();
+    const signal = AbortSignal.any([...signals, silence.signal]);
+    return call(urlOf(board, path) + queryString(params), { signal }, moved).finally(() => clearTimeout(timer));
+  };
 
 /** Changes a board, unless it was replaced after the user saw it. @param {Session} session @param {string} path @param {object} body */
 export const post = ({ board, counts }, path, body) =>

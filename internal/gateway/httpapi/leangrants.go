@@ -1,0 +1,45 @@
+package httpapi
+
+import (
+	"bytes"
+	"slices"
+
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+)
+
+const (
+	// headerLeanGrants asks for grants in a form that suits a slow link.
+	headerLeanGrants = "Raftboard-Lean-Grants"
+	leanFromBytes    = 1 << 10
+)
+
+// leanGrants collects the leases of one answer.
+type leanGrants struct {
+	handles []string
+	ttlMs   int64 // the shortest
+	bytes   int
+}
+
+// add takes the value out of a grant whose input repeats it.
+func (l *leanGrants) add(g lease.Grant, o jsonform.Object) jsonform.Object {
+	if len(l.handles) == 0 || g.Result.TtlMs < l.ttlMs {
+		l.ttlMs = g.Result.TtlMs
+	}
+	l.handles = append(l.handles, g.Handle.String())
+	l.bytes += len(g.Input) + len(g.Result.Value)
+	if len(g.Input) >= leanFromBytes && bytes.Equal(g.Input, g.Result.Value) {
+		o = slices.DeleteFunc(o, func(f jsonform.Field) bool { return f.Name == "value" })
+		o.Add("value_is_input", true)
+	}
+	return o
+}
+
+// announce names the leases at the start of a large answer, so that the caller can renew them while the rest arrives.
+// A header could not: the handles of a batch exceed what proxies allow.
+func (l *leanGrants) announce(answer jsonform.Object) jsonform.Object {
+	if l.bytes < leanFromBytes {
+		return answer
+	}
+	return append(jsonform.Obj("renew", jsonform.Obj("leases", l.handles, "ttl_ms", l.ttlMs)), answer...)
+}

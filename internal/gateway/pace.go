@@ -1,0 +1,59 @@
+package gateway
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"time"
+)
+
+// A transfer may take any time while it moves paceBytes in each paceTime. That is low enough for dozens of transfers
+// that share 1 Mbit/s, and still cuts off a caller that only keeps its connection open.
+const (
+	paceBytes = 32 << 10
+	paceTime  = 30 * time.Second
+)
+
+// pacedBody moves the server's deadline for a request while its body keeps coming.
+type pacedBody struct {
+	body    io.Reader
+	control *http.ResponseController
+	due     int // bytes before the deadline moves again
+}
+
+func (b *pacedBody) Read(p []byte) (int, error) {
+	if b.due <= 0 {
+		b.due = paceBytes
+		if err := b.control.SetReadDeadline(time.Now().Add(paceTime)); err != nil {
+			return 0, err
+		}
+	}
+	n, err := b.body.Read(p[:min(len(p), b.due)]) // a read of a chunked body blocks until p is full
+	b.due -= n
+	return n, err
+}
+
+// deadlineWriter cuts off a caller that stops reading, yet lets a stream stay open for any time.
+type deadlineWriter struct{ http.ResponseWriter }
+
+func (w deadlineWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w deadlineWriter) Write(p []byte) (written int, err error) {
+	for {
+		if err := http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(paceTime)); err != nil {
+			return written, err
+		}
+		n, err := w.ResponseWriter.Write(p[written:min(written+paceBytes, len(p))])
+		if written += n; err != nil || written == len(p) {
+			return written, err
+		}
+	}
+}
+
+// FlushError lifts the deadline afterwards, because HTTP/2 enforces it on an idle stream too.
+func (w deadlineWriter) FlushError() error {
+	c := http.NewResponseController(w.ResponseWriter)
+	return errors.Join(c.Flush(), c.SetWriteDeadline(time.Time{}))
+}
+
+func (w deadlineWriter) Flush() { _ = w.FlushError() } // the next Write reports a failure
