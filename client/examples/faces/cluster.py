@@ -24,7 +24,7 @@ def program(folder: Path) -> str:
 def forget_environment() -> None:
     """Keep the settings of the user's own cluster away from this one."""
     for name in list(os.environ):
-        if name.startswith("RAFTBOARD_") and name != "RAFTBOARD_BIN":
+        if (name.startswith("RAFTBOARD_") and name != "RAFTBOARD_BIN") or name.upper() == "HTTPS_PROXY":
             del os.environ[name]
     os.environ["RAFTBOARD_PROFILE"] = "none"
 

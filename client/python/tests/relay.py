@@ -5,6 +5,7 @@ import select
 import socket
 import socketserver
 import threading
+import time
 from contextlib import suppress
 
 
@@ -20,6 +21,8 @@ class Relay(socketserver.ThreadingTCPServer):
         self.own_answers = []  # The next requests get these instead of reaching the node.
         self.own_answers_for = b""  # Only requests with this text get them.
         self.cut_off = False
+        self.rate = 0  # Bytes a second of each connection, or 0 for no limit.
+        self.carried = []  # The sizes of what has passed at that rate.
         self.connections = 0
         self.requests = queue.Queue()
         threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
@@ -34,7 +37,10 @@ class Relay(socketserver.ThreadingTCPServer):
             request = b""
             while True:
                 source = select.select([client, node], [], [])[0][0]
-                data = source.recv(1 << 20)
+                data = source.recv(self.rate // 10 or 1 << 20)
+                if self.rate:
+                    self.carried.append(len(data))
+                    time.sleep(len(data) / self.rate)
                 if not data or self.cut_off:
                     return
                 if source is client and self.own_answers and self.own_answers_for in data:

@@ -269,3 +269,9 @@ def test_a_board_that_has_lost_acknowledged_writes_is_reported(binary, tmp_path)
                 call()
         with node.operator() as fresh:
             assert values(fresh, "facts/a") == [0]
+
+
+def test_a_large_write_leaves_a_node_that_takes_it_in_and_hangs(connect, node):
+    with socket.create_server(("127.0.0.1", 0)) as hung:
+        urls = [f"http://127.0.0.1:{hung.getsockname()[1]}", node.urls[0]]
+        assert connect(url=urls, timeout=20).append("facts/a", "x" * 400_000).version == 1

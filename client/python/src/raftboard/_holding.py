@@ -320,12 +320,16 @@ class Claim:
 
     async def _wait(self, wait: float) -> None:
         await self._open_loop()
+        request = replace(post(self.route, **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
+
+        def let_it_arrive() -> None:
+            if not limit.expired():
+                limit.reschedule(None)
+
         try:
             # After a failover the board may begin the wait anew.
-            async with asyncio.timeout(wait + PARTING_TIME):
-                await self._request(
-                    replace(post(self.route, **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
-                )
+            async with asyncio.timeout(wait + PARTING_TIME) as limit:
+                await self._request(replace(request, on_arriving=let_it_arrive))
         except TimeoutError:
             await self._close_loop()
             self.answer = {"outcome": "timeout"}

@@ -1,13 +1,12 @@
 """HTTP/1.1 over kept-alive connections, since the standard library has no client for asyncio."""
 
 import asyncio
-import math
-import re
 import ssl
-from typing import NamedTuple, cast
 from urllib.parse import SplitResult
 
 from ._config import Config
+from ._connection import Connection, Response
+from ._dialer import Dialer
 from ._engine import now
 from ._tls import NotPinned, PinnedTLS, refuses_client, unverified_context
 
@@ -18,73 +17,11 @@ PROBE_TIME = 2.0
 USER_AGENT = "raftboard-python"  # Release 0.2.0 sends none, and nodes show it cancelled items as parked.
 
 
-class NotANode(OSError):
-    """Something else than a node's HTTP port answered."""
-
-
 class ClientRefused(OSError):
     """The server refused the client in the TLS handshake, so it has read no request."""
 
     def __str__(self) -> str:
         return f"it refused the client's certificate, or wants one: {self.args[0]}"
-
-
-class Response(NamedTuple):
-    status: int
-    headers: dict[str, str]
-    body: bytes
-
-
-class Connection(asyncio.Protocol):
-    """Unlike a StreamWriter, this sends nothing when a forked child collects it."""
-
-    def __init__(self) -> None:
-        self.reader = asyncio.StreamReader()
-        self.refusal: Exception | None = None
-        self.heard = False
-        self.bytes_left = math.inf
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self.transport = cast(asyncio.Transport, transport)
-
-    def data_received(self, data: bytes) -> None:
-        self.heard = True
-        self.bytes_left -= len(data)
-        if self.bytes_left < 0:
-            self.transport.abort()
-        else:
-            self.reader.feed_data(data)
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        if not self.heard and refuses_client(exc):
-            self.refusal = exc
-        self.reader.feed_eof()
-
-    async def read_response(self) -> Response:
-        if await self.reader.readexactly(7) != b"HTTP/1.":
-            raise NotANode("this is not an HTTP port")
-        head = (await self.reader.readuntil(b"\r\n\r\n")).decode("latin-1")
-        status = int(head[2:5])
-        if status < 200:
-            return await self.read_response()
-        headers = {name.lower(): value.strip() for name, value in re.findall(r"\n([^:\r]+):(.*)", head)}
-        if headers.get("transfer-encoding", "").lower() == "chunked":
-            body = await self._read_chunks()
-        elif "content-length" in headers:
-            body = await self.reader.readexactly(int(headers["content-length"]))
-        else:
-            body = await self.reader.read()
-        if head[0] == "0" or headers.get("connection", "").lower() == "close":
-            self.transport.abort()
-        return Response(status, headers, body)
-
-    async def _read_chunks(self) -> bytes:
-        chunks = []
-        while size := int((await self.reader.readuntil(b"\r\n")).partition(b";")[0], 16):
-            chunks.append((await self.reader.readexactly(size + 2))[:-2])
-        while await self.reader.readuntil(b"\r\n") != b"\r\n":
-            pass  # Skip the trailers.
-        return b"".join(chunks)
 
 
 class Node:
@@ -93,9 +30,11 @@ class Node:
     def __init__(self, url: SplitResult, config: Config) -> None:
         self.url = url
         self._tls = config.tls if url.scheme == "https" else None
-        self._server_name = (config.server_name or url.hostname) if self._tls else None
+        server_name = (config.server_name or url.hostname) if self._tls else None
+        self.dialer = Dialer(url.hostname or "", url.port or (443 if self._tls else 80), server_name)
+        self._busy: set[Connection] = set()
         self._idle: dict[Connection, asyncio.TimerHandle] = {}
-        self._heard = 0.0
+        self.heard_at = self._transfer_moved_at = self._looked_at = 0.0
         self._probe: asyncio.Task[bool] | None = None
 
     async def connect(self) -> Connection:
@@ -120,16 +59,12 @@ class Node:
         return response.body
 
     async def _open(self, context: ssl.SSLContext | None) -> Connection:
-        port = self.url.port or (443 if self._tls else 80)
         try:
-            _, connection = await asyncio.get_running_loop().create_connection(
-                Connection, self.url.hostname or "", port, ssl=context, server_hostname=self._server_name
-            )
+            return await self.dialer.open(context)
         except ssl.SSLError as error:
             if refuses_client(error):
                 raise ClientRefused(error) from error
             raise
-        return connection
 
     async def connect_accepted(self) -> Connection:
         """Learn whether the client's certificate is accepted before a write depends on it.
@@ -147,7 +82,9 @@ class Node:
         self, connection: Connection, method: str, target: str, headers: dict[str, str], body: bytes
     ) -> Response:
         response = await self._round_trip(connection, method, target, headers, body)
-        self._heard = now()
+        self.heard_at = now()
+        if connection.is_large:
+            self._transfer_moved_at = self.heard_at
         self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_TIME, self._drop, connection)
         if len(self._idle) > MAX_IDLE:
             self._drop(connection)
@@ -158,8 +95,9 @@ class Node:
     ) -> Response:
         headers = {"Host": self.url.netloc, "User-Agent": USER_AGENT, "Content-Length": str(len(body)), **headers}
         head = "".join(f"{name}: {value}\r\n" for name, value in headers.items() if value)
+        self._busy.add(connection)
         try:
-            connection.transport.write(f"{method} {self.url.path}{target} HTTP/1.1\r\n{head}\r\n".encode() + body)
+            connection.send(f"{method} {self.url.path}{target} HTTP/1.1\r\n{head}\r\n".encode(), body)
             return await connection.read_response()
         except BaseException as error:
             connection.transport.abort()
@@ -168,21 +106,29 @@ class Node:
                     raise ClientRefused(connection.refusal) from error
                 raise ConnectionError("the answer broke off") from error
             raise
+        finally:
+            self._busy.remove(connection)
+            connection.arriving = b""
 
-    async def raise_when_hung(self, headers: dict[str, str]) -> Response:
-        """Tell a hung node from a long wait. All waits at this node share one probe."""
-        while True:
-            await asyncio.sleep(PROBE_TIME)
-            if now() - self._heard >= PROBE_TIME:
-                if not self._probe or self._probe.done():
-                    self._probe = asyncio.create_task(self._responds(headers))
-                if not await asyncio.shield(self._probe):
-                    raise TimeoutError
+    def transfer_moved_at(self) -> float:
+        """When a large request or answer last made progress."""
+        if now() - self._looked_at > 0.1:  # Hundreds of calls may ask.
+            moving = (connection.moved_at() for connection in self._busy if connection.is_large)
+            self._transfer_moved_at, self._looked_at = max([self._transfer_moved_at, *moving]), now()
+        return self._transfer_moved_at
 
-    async def _responds(self, headers: dict[str, str]) -> bool:
+    async def responds(self, headers: dict[str, str], patience: float) -> bool:
+        """Tell a hung node from a long wait or a slow transfer. All calls at this node share one probe."""
+        if not self._probe or self._probe.done():
+            self._probe = asyncio.create_task(self._ask(headers, patience))
+        return await asyncio.shield(self._probe)
+
+    async def _ask(self, headers: dict[str, str], patience: float) -> bool:
         try:
-            async with asyncio.timeout(PROBE_TIME):
-                await self.exchange(await self.connect(), "GET", "/v1/whoami", headers, b"")
+            async with asyncio.timeout(patience):
+                connection = await self.connect()
+            async with asyncio.timeout(patience):
+                await self.exchange(connection, "GET", "/v1/whoami", headers, b"")
         except OSError:
             return False
         return True

@@ -5,6 +5,7 @@ import os
 import secrets
 import ssl
 from collections import Counter
+from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field
@@ -13,19 +14,24 @@ from urllib.parse import quote, urlencode
 from weakref import WeakValueDictionary
 
 from ._config import Config, check_header, read_token
+from ._connection import NotANode, Response
 from ._endings import Endings
-from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
+from ._engine import PARTING_TIME, Coro, backoff, engine, linger, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
-from ._http import ClientRefused, Node, NotANode, Response
+from ._grants import announced_leases, restore_values
+from ._http import ClientRefused, Node
 from ._lanes import Lane
 from ._pin import check_cluster
+from ._progress import Try
 from ._records import Object, decode, encode, given
 from ._tls import NotPinned, ProfileTLS
+from ._window import Window
 
 if TYPE_CHECKING:
     from ._holding import Hold
 
-FIRST_TRY = 2.0  # Doubles after each try that runs out of time.
+FIRST_TRY = 2.0  # Without progress. It doubles after each try that runs out of time.
+MAX_EXCUSED_TRIES = 4  # A transfer that always breaks off must still end.
 MAX_IN_FLIGHT = 64
 MAX_BODY_BYTES = 4 << 20
 LANES_PER_REQUEST = 256
@@ -55,10 +61,21 @@ class Request:
     key: str | None = None  # None takes a lane's key, and "" sends none.
     as_agent: bool = False
     renews: float = 0  # The duration of the lease that the request renews.
+    on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
 
     @property
     def on_board(self) -> bool:
         return not self.path.startswith("/")
+
+    @property
+    def kind(self) -> str:
+        """Requests of one kind tend to have answers of one size. It is empty for a plain write."""
+        route = self.path.partition("/")[0]
+        if self.method == "GET":
+            return f"GET {route}"
+        # A completion that claims the next item says so after its result.
+        chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
+        return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
 
 
 def get(path: str, /, **query: Any) -> Request:
@@ -84,6 +101,7 @@ class Session:
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.endings = Endings(self._ask_endings)
+        self.window = Window()
         self._rev = 0  # The highest that an answer has shown.
         self._went_back: Object | None = None
         self._has_loop = False
@@ -105,17 +123,21 @@ class Session:
         if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
             await self._nest()
         began, seen = now(), self._rev
-        async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
-            # Time in the queue counts only while the cluster answers nobody.
-            deadline = max(began, self._answered) + self.config.timeout
-            if request.method == "GET" or request.key is not None:
-                call = Call(self, request, request.key or "", deadline)
-                answer = await call.run()
-            else:
-                lane = self._lanes.pop() if self._lanes else Lane()
-                call = Call(self, request, lane.next_key(), deadline)
-                answer = await self._run_in_lane(call, lane)
-            self._answered = now()
+        weight = 0 if request.wait or request.renews else await self.window.enter(request.kind, len(request.body))
+        try:
+            async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
+                # Time in the queue counts only while the cluster answers nobody.
+                deadline = max(began, self._answered) + self.config.timeout
+                if request.method == "GET" or request.key is not None:
+                    call = Call(self, request, request.key or "", deadline)
+                    answer = await call.run()
+                else:
+                    lane = self._lanes.pop() if self._lanes else Lane()
+                    call = Call(self, request, lane.next_key(), deadline)
+                    answer = await self._run_in_lane(call, lane)
+                self._answered = now()
+        finally:
+            self.window.leave(weight)
         self._rev = max(self._rev, call.rev)
         if 0 < call.rev < seen and call.shows_present:
             await self._check_rev(seen)
@@ -190,6 +212,7 @@ class Session:
 
     def move_on(self, failed: Node) -> None:
         failed.close_idle()
+        failed.dialer.last_way = ""
         self.nodes.remove(failed)
         self.nodes.append(failed)
 
@@ -229,6 +252,8 @@ class Call:
         self.on_board = request.on_board
         self.rev = 0  # Of the answer, if it is about the session's incarnation of the board.
         self.shows_present = False
+        self._excuses_left = MAX_EXCUSED_TRIES
+        self._renewing: asyncio.Task[None] | None = None
         board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
         query = {name: str(v).lower() if isinstance(v, bool) else v for name, v in given(**request.query).items()}
         self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
@@ -237,6 +262,7 @@ class Call:
             "Idempotency-Key": check_header("idempotency_key", key),
             "Raftboard-Agent": session.agent if request.as_agent else "",
             "Raftboard-Incarnation": session.incarnation if self.on_board else "",
+            "Raftboard-Lean-Grants": "true" if request.kind == "claim" else "",
         }
 
     @property
@@ -244,6 +270,13 @@ class Call:
         return self.unanswered > 0 and self.request.method != "GET"
 
     async def run(self) -> Object:
+        try:
+            return await self._try_nodes()
+        finally:
+            if self._renewing:
+                self._renewing.cancel()
+
+    async def _try_nodes(self) -> Object:
         session, tries, timeouts = self.session, 0, 0
         answer: Object = {}
         while now() < self.deadline and not self._misconfigured():
@@ -289,14 +322,18 @@ class Call:
 
     async def _try(self, node: Node, patience: float) -> Object:
         request, credentials = self.request, self.session.credentials()
-        async with asyncio.timeout(patience):
-            connection = await node.connect_accepted()
+        # A renewal is cheap to repeat, and cannot wait long.
+        attempt = Try(node, credentials, patience, crowded_patience=patience * (2 if request.renews else 8))
+        try:
+            connection = await attempt.connect()
+        except OSError:
+            self._excuse(attempt)
+            raise
         self.unanswered += 1
         sent = now()
         try:
             exchange = node.exchange(connection, request.method, self.target, self.headers | credentials, request.body)
-            async with asyncio.timeout(patience + request.wait):
-                response = await (first(exchange, node.raise_when_hung(credentials)) if request.wait else exchange)
+            response = await attempt.answer(connection, exchange, request.wait, self._arriving)
             answer = _decode(response)
         except (NotANode, ClientRefused, Throttled):
             self.unanswered -= 1
@@ -305,6 +342,10 @@ class Call:
             waited = min(now() - sent, self.wait_left)
             self.wait_left -= waited
             self.deadline += waited
+            self._excuse(attempt)
+        self.session.window.note(request.kind, len(request.body), len(response.body))
+        if request.kind == "claim":
+            restore_values(answer, response.body)
         if answer.get("proposed") != "unknown" and answer.get("code") != "internal":
             self.unanswered -= 1
         self.crowded |= self.on_board and "raftboard-forget-lane" in response.headers
@@ -315,6 +356,25 @@ class Call:
             earlier = request.wait or any(map(request.query.get, ("at_rev", "cursor", "after_rev")))
             self.shows_present = not (earlier or response.headers.keys() & {"idempotent-replayed", "raftboard-stale"})
         return answer
+
+    def _excuse(self, attempt: Try) -> None:
+        if attempt.excused and self._excuses_left:
+            self._excuses_left -= 1
+            self.deadline += attempt.excused
+
+    def _arriving(self, start: bytes) -> None:
+        if self.request.on_arriving:
+            self.request.on_arriving()
+        if not self._renewing and self.request.kind == "claim" and (granted := announced_leases(start)):
+            self._renewing = asyncio.create_task(self._renew(granted["leases"], granted["ttl_ms"] / 1000))
+
+    async def _renew(self, handles: list[str], ttl: float) -> None:
+        """Keep leases alive while their inputs arrive."""
+        renewal = Request("POST", "claims/heartbeat", encode({"leases": handles}), key="", renews=ttl)
+        while True:
+            await asyncio.sleep(ttl / 4)
+            with suppress(Error):  # The holder's first renewal reports a loss.
+                await self.session.send(renewal)
 
     def _misconfigured(self) -> bool:
         lasting = ssl.SSLError | NotANode | ClientRefused | NotPinned
@@ -334,6 +394,8 @@ class Call:
             step = "check that cert has not expired, and that an authority which the nodes trust has issued it"
         elif any(isinstance(cause, Throttled) for cause in self.causes.values()):
             step = "send less, or raise the proxy's rate limit"
+        elif at_proxy := [node.dialer.next_step for node in self.causes if node.dialer.next_step]:
+            step = at_proxy[0]
         elif self._misconfigured() and origin:
             step = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
         elif self._misconfigured():

@@ -1,0 +1,116 @@
+"""One HTTP/1.1 connection, and how far its transfer has come."""
+
+import asyncio
+import math
+import re
+import socket
+import struct
+import sys
+from contextlib import suppress
+from typing import NamedTuple, cast
+
+from ._engine import now
+from ._tls import refuses_client
+
+LARGE_BYTES = 16 << 10
+START_BYTES = 256 << 10  # Of an answer, which is enough for the handles of a batch.
+TCP_INFO = struct.Struct("52xII60xQ")  # Linux: ms since the last data, ms since the last ACK, acknowledged bytes.
+
+
+class NotANode(OSError):
+    """Something else than a node's HTTP port answered."""
+
+
+class Response(NamedTuple):
+    status: int
+    headers: dict[str, str]
+    body: bytes
+
+
+class Connection(asyncio.Protocol):
+    """Unlike a StreamWriter, this sends nothing when a forked child collects it."""
+
+    def __init__(self) -> None:
+        self.reader = asyncio.StreamReader()
+        self.refusal: Exception | None = None
+        self.heard = False
+        self.bytes_left = math.inf
+        self.request_bytes = 0
+        self.is_large = False  # The request or its answer.
+        self.arriving = b""  # The start of the answer's body.
+        self._moved_at = 0.0
+        self._acknowledged = 0
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        self._socket = transport.get_extra_info("socket")
+
+    def data_received(self, data: bytes) -> None:
+        self.heard, self._moved_at = True, now()
+        self.bytes_left -= len(data)
+        if self.bytes_left < 0:
+            self.transport.abort()
+        else:
+            self.reader.feed_data(data)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        if not self.heard and refuses_client(exc):
+            self.refusal = exc
+        self.reader.feed_eof()
+
+    def send(self, head: bytes, body: bytes) -> None:
+        self.request_bytes, self.is_large, self.arriving = len(body), len(body) >= LARGE_BYTES, b""
+        if self.is_large:  # A node waits only briefly for the head, so it must not share a TLS record with the body.
+            self.transport.write(head)
+            self.transport.write(body)
+        else:
+            self.transport.write(head + body)
+
+    def moved_at(self) -> float:
+        """When bytes last moved. Only the kernel sees an upload advance, or a part of a TLS record arrive."""
+        if sys.platform == "linux":
+            with suppress(OSError, struct.error):  # The socket is closed, or the kernel tells less.
+                info = self._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)
+                since_data, since_ack, acknowledged = TCP_INFO.unpack(info)
+                if self.is_large and acknowledged > self._acknowledged:
+                    self._acknowledged, since_data = acknowledged, min(since_data, since_ack)
+                if acknowledged:  # The kernels of some sandboxes report only zeros.
+                    self._moved_at = max(self._moved_at, now() - since_data / 1000)
+        return self._moved_at
+
+    async def read_response(self) -> Response:
+        if await self.reader.readexactly(7) != b"HTTP/1.":
+            raise NotANode("this is not an HTTP port")
+        head = (await self.reader.readuntil(b"\r\n\r\n")).decode("latin-1")
+        status = int(head[2:5])
+        if status < 200:
+            return await self.read_response()
+        headers = {name.lower(): value.strip() for name, value in re.findall(r"\n([^:\r]+):(.*)", head)}
+        if headers.get("transfer-encoding", "").lower() == "chunked":
+            body = await self._read_chunks()
+        elif "content-length" in headers:
+            body = await self._read_body(int(headers["content-length"]))
+        else:
+            body = await self.reader.read()
+        if head[0] == "0" or headers.get("connection", "").lower() == "close":
+            self.transport.abort()
+        return Response(status, headers, body)
+
+    async def _read_body(self, size: int) -> bytes:
+        self.is_large |= len(self.arriving) + size >= LARGE_BYTES
+        start = b""
+        while len(start) < size and len(self.arriving) < START_BYTES:
+            if not (part := await self.reader.read(min(size - len(start), START_BYTES))):
+                raise EOFError
+            start += part
+            self.arriving += part
+        return start + await self.reader.readexactly(size - len(start))
+
+    async def _read_chunks(self) -> bytes:
+        chunks = []
+        while size := int((await self.reader.readuntil(b"\r\n")).partition(b";")[0], 16):
+            chunks.append(await self._read_body(size))
+            await self.reader.readexactly(2)
+        while await self.reader.readuntil(b"\r\n") != b"\r\n":
+            pass  # Skip the trailers.
+        return b"".join(chunks)

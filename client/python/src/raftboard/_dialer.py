@@ -1,0 +1,92 @@
+"""Connects to a node directly if it can, and otherwise through the proxy."""
+
+import asyncio
+import ssl
+
+from ._connection import Connection
+from ._proxy import Proxy, proxy_for
+
+HEAD_START = 0.2
+LONG_HEAD_START = 1.0  # Enough for a handshake with the farthest node.
+
+
+class Dialer:
+    def __init__(self, host: str, port: int, server_name: str | None) -> None:
+        self._host, self._port, self._server_name = host, port, server_name
+        self._proxy = proxy_for(host, port)
+        self.last_way = ""  # "direct" or "proxy", until the node fails.
+        self.cause = self.next_step = ""  # Set if the last attempt has asked the proxy in vain.
+
+    async def open(self, context: ssl.SSLContext | None) -> Connection:
+        return await (self._race(self._proxy, context) if self._proxy else self._direct(context))
+
+    async def _race(self, proxy: Proxy, context: ssl.SSLContext | None) -> Connection:
+        """The race includes the TLS handshake, so a proxy that grants a tunnel and then intercepts it cannot win."""
+        verifies = context and context.verify_mode == ssl.CERT_REQUIRED
+        head_start = HEAD_START if verifies and not self.last_way else LONG_HEAD_START
+        ways = [direct := asyncio.create_task(self._direct(context))]
+        winner = None
+        try:
+            await asyncio.wait(ways, timeout=0 if self.last_way == "proxy" else head_start)
+            # A node that was reached directly has most likely stopped, and a hung proxy must not delay the failover.
+            if _reached(direct) or (direct.done() and self.last_way == "direct"):
+                winner = direct
+            else:
+                ways.append(asyncio.create_task(self._tunnel(proxy, context)))
+                winner = await _first_to_reach(*ways)
+            if not winner:
+                raise ConnectionError(proxy.cause(*map(_failure, ways)))
+            self.last_way = "direct" if winner is direct else "proxy"
+            return winner.result()
+        finally:
+            if winner:
+                self.cause = self.next_step = ""
+            elif len(ways) > 1:
+                self.cause, self.next_step = proxy.cause(*map(_failure, ways)), proxy.next_step(*map(_failure, ways))
+            for way in ways:
+                if way is not winner:
+                    way.cancel()
+                    way.add_done_callback(_discard)
+
+    async def _direct(self, context: ssl.SSLContext | None) -> Connection:
+        _, connection = await asyncio.get_running_loop().create_connection(
+            Connection, self._host, self._port, ssl=context, server_hostname=self._server_name
+        )
+        return connection
+
+    async def _tunnel(self, proxy: Proxy, context: ssl.SSLContext | None) -> Connection:
+        transport, connection = await proxy.tunnel(), Connection()
+        connection.connection_made(transport)
+        if not context:
+            transport.set_protocol(connection)
+        elif secured := await asyncio.get_running_loop().start_tls(
+            transport, connection, context, server_hostname=self._server_name
+        ):
+            connection.transport = secured
+        else:
+            raise connection.refusal or ConnectionError()
+        return connection
+
+
+async def _first_to_reach(
+    direct: asyncio.Task[Connection], tunnel: asyncio.Task[Connection]
+) -> asyncio.Task[Connection] | None:
+    pending = {direct, tunnel}
+    while pending and not (_reached(direct) or _reached(tunnel)):
+        _, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
+    if _failure(tunnel):  # The wrong certificate may be the proxy's.
+        await asyncio.wait([direct], timeout=LONG_HEAD_START)
+    return next(filter(_reached, (direct, tunnel)), None)
+
+
+def _failure(way: asyncio.Task[Connection]) -> BaseException | None:
+    return way.exception() if way.done() else None
+
+
+def _reached(way: asyncio.Task[Connection]) -> bool:
+    return way.done() and isinstance(way.exception(), ssl.SSLError | None)
+
+
+def _discard(way: asyncio.Task[Connection]) -> None:
+    if not way.cancelled() and not way.exception():
+        way.result().transport.abort()

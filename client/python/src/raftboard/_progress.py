@@ -1,0 +1,97 @@
+"""Tells a slow link from a dead node: a try ends after a time without progress, and not after a total time."""
+
+import asyncio
+from collections.abc import Callable
+from typing import TypeVar
+
+from ._connection import Connection, Response
+from ._engine import Coro, now
+from ._http import PROBE_TIME, Node
+
+T = TypeVar("T")
+
+LOOK_EVERY = 0.25
+LEAST_RATE = 8 << 10  # Bytes a second of an upload that a proxy has taken in, whose progress cannot be seen.
+STALL_TIME = 30.0  # TCP can pause one connection for so long on a crowded link.
+
+
+class Try:
+    """One request to one node."""
+
+    def __init__(self, node: Node, credentials: dict[str, str], patience: float, crowded_patience: float) -> None:
+        self._node, self._credentials = node, credentials
+        self._patience, self._crowded_patience = patience, crowded_patience
+        self._began = now()
+        self.excused = 0.0  # The time that went into transfers, which does not count against the call's timeout.
+
+    async def connect(self) -> Connection:
+        try:
+            return await self._watched(self._node.connect_accepted(), self._until_unreachable)
+        except TimeoutError:
+            raise TimeoutError(self._node.dialer.cause) from None
+
+    async def answer(
+        self, connection: Connection, exchange: Coro[Response], wait: float, on_arriving: Callable[[bytes], None]
+    ) -> Response:
+        """While an answer is slow to arrive, `on_arriving` is called again and again with its start."""
+        self._began = now()
+        return await self._watched(exchange, lambda: self._until_stuck(connection, wait, on_arriving))
+
+    async def _watched(self, work: Coro[T], watcher: Callable[[], Coro[None]]) -> T:
+        """Raise TimeoutError when the watcher returns. It starts late, so that a quick call costs no task."""
+        watching: list[asyncio.Task[None] | asyncio.TimerHandle] = []
+
+        async def watch() -> None:
+            await watcher()
+            limit.reschedule(0)
+
+        def start() -> None:
+            watching.append(asyncio.create_task(watch()))
+
+        async with asyncio.timeout(None) as limit:
+            watching.append(asyncio.get_running_loop().call_later(min(self._patience, LOOK_EVERY), start))
+            try:
+                return await work
+            finally:
+                for pending in watching:
+                    pending.cancel()
+
+    async def _until_unreachable(self) -> None:
+        while (left := self._began + self._patience - now()) > 0 or self._crowded_out(self._began):
+            await asyncio.sleep(left if left > 0 else LOOK_EVERY)
+            self.excused += 0 if left > 0 else LOOK_EVERY
+
+    async def _until_stuck(self, connection: Connection, wait: float, on_arriving: Callable[[bytes], None]) -> None:
+        node, counted = self._node, self._began
+        while True:
+            moved = max(self._began, connection.moved_at())
+            if connection.arriving:
+                on_arriving(connection.arriving)
+            elif wait:
+                moved = max(moved, self._began + wait)
+            alive = moved if connection.is_large else counted
+            if moved > now():  # The node holds the request, or it hangs.
+                alive = counted = now()
+                if now() - self._began >= PROBE_TIME and not await self._lives(PROBE_TIME):
+                    return
+            elif now() - moved >= self._patience:
+                unseen = STALL_TIME if connection.arriving else connection.request_bytes / LEAST_RATE
+                if not self._crowded_out(moved) and not (
+                    connection.is_large and now() - moved < unseen and await self._lives(self._patience)
+                ):
+                    return
+                alive = max(node.heard_at, node.transfer_moved_at())
+            self.excused += max(alive - counted, 0)
+            counted = max(counted, alive)
+            left = moved + self._patience - now()
+            await asyncio.sleep(left if 0 < left < LOOK_EVERY else LOOK_EVERY)
+
+    def _crowded_out(self, since: float) -> bool:
+        """Whether large transfers with the same node explain a delay."""
+        return now() - since < self._crowded_patience and now() - self._node.transfer_moved_at() < self._patience
+
+    async def _lives(self, patience: float) -> bool:
+        def heard() -> bool:
+            return now() - self._node.heard_at < patience or now() - self._node.transfer_moved_at() < patience
+
+        return heard() or await self._node.responds(self._credentials, max(patience, PROBE_TIME)) or heard()

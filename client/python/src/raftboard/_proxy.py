@@ -1,0 +1,138 @@
+"""The proxy that HTTPS_PROXY names, and tunnels through it. The rules are those of the Go client."""
+
+import asyncio
+import os
+import re
+import socket
+import ssl
+from base64 import b64encode
+from contextlib import suppress
+from http.client import responses
+from ipaddress import ip_address, ip_network
+from urllib.parse import unquote_to_bytes, urlsplit
+
+MAX_ANSWER_BYTES = 16 << 10
+
+
+class Refusal(OSError):
+    """The proxy's own words are left out, because they may repeat the credentials."""
+
+    def __init__(self, status: int) -> None:
+        super().__init__(f"it answered {status} {responses.get(status, '')}".strip())
+        self.status = status
+
+
+class _Answer(asyncio.Protocol):
+    def __init__(self) -> None:
+        self.head = b""
+        self.complete = asyncio.Event()
+
+    def data_received(self, data: bytes) -> None:
+        self.head += data
+        if re.search(rb"\A[^H]|\n\r?\n", self.head) or len(self.head) > MAX_ANSWER_BYTES:
+            self.complete.set()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self.complete.set()
+
+
+class Proxy:
+    """The way to one node through a proxy."""
+
+    def __init__(self, variable: str, value: str, target: str) -> None:
+        self._variable, self._target = variable, target
+        scheme, _, rest = (value if "://" in value else f"http://{value}").partition("://")
+        # The credentials go first, so that no part of a password with a bare / or # is taken for the host and shown.
+        credentials, _, rest = rest.rpartition("@")
+        self._authorization = ""
+        if credentials:
+            user, _, password = credentials.partition(":")
+            encoded = b64encode(unquote_to_bytes(os.fsencode(f"{user}:{password}"))).decode()
+            self._authorization = f"Proxy-Authorization: Basic {encoded}\r\n"
+        self._tls = ssl.create_default_context() if scheme.lower() == "https" else None
+        self._host, self._port = "", 0
+        with suppress(ValueError, KeyError):  # A bad value matters only once the proxy is needed.
+            url, usual_port = urlsplit(f"//{rest}"), {"http": 80, "https": 443}[scheme.lower()]
+            self._host, self._port = (url.hostname or "").encode("idna").decode(), url.port or usual_port
+
+    async def tunnel(self) -> asyncio.Transport:
+        if not self._host:
+            raise OSError("the value is not an http:// or https:// URL")
+        try:
+            transport, answer = await asyncio.get_running_loop().create_connection(
+                _Answer, self._host, self._port, ssl=self._tls
+            )
+        except ssl.SSLError as error:  # It must not pass for a fault of the node's certificate.
+            raise OSError(str(error)) from error
+        try:
+            head = f"CONNECT {self._target} HTTP/1.1\r\nHost: {self._target}\r\n{self._authorization}\r\n"
+            transport.write(head.encode())
+            await answer.complete.wait()
+            if not (status := re.match(rb"HTTP/1\.\d (\d{3})", answer.head)):
+                raise OSError("its answer is not HTTP" if answer.head else "it closed the connection")
+            if not status[1].startswith(b"2"):
+                raise Refusal(int(status[1]))
+            if transport.is_closing():
+                raise OSError("it closed the connection")
+        except BaseException:
+            transport.abort()
+            raise
+        return transport
+
+    def cause(self, direct: BaseException | None, tunnel: BaseException | None) -> str:
+        """None stands for an attempt that has got no answer."""
+        name = f"the proxy {_address(self._host, self._port)}" if self._host else "the proxy"
+        return (
+            f"{name} of {self._variable} failed ({_brief(tunnel)}), and so did a direct connection ({_brief(direct)})"
+        )
+
+    def next_step(self, direct: BaseException | None, tunnel: BaseException | None) -> str:
+        if not isinstance(tunnel, Refusal):
+            step = f"check that the proxy runs, and that {self._variable} names it as http://HOST:PORT"
+        elif tunnel.status in (401, 407):
+            step = f"give the proxy's user and password, as in {self._variable}=http://USER:PASSWORD@HOST:PORT"
+        elif tunnel.status >= 500:
+            return f"check that the nodes run, and that the proxy can resolve and reach {self._target}"
+        else:
+            step = f"have the proxy allow CONNECT to {self._target}; many proxies allow only port 443"
+        if isinstance(direct, ConnectionRefusedError):
+            return f"if this machine needs no proxy to reach the nodes, check that they run; otherwise {step}"
+        return step
+
+
+def proxy_for(host: str, port: int) -> Proxy | None:
+    variable = "HTTPS_PROXY" if os.environ.get("HTTPS_PROXY") else "https_proxy"
+    value = os.environ.get(variable, "").strip()
+    listed = os.environ.get("NO_PROXY") or os.environ.get("no_proxy", "")
+    exempt = f"localhost,127.0.0.0/8,::1,0.0.0.0,::,{listed}".lower().split(",")
+    if not value or any(_matches(entry.strip(), host, port) for entry in exempt):
+        return None
+    return Proxy(variable, value, _address(host, port))
+
+
+def _matches(entry: str, host: str, port: int) -> bool:
+    """Unlike urllib, this knows ranges of addresses."""
+    if with_port := re.fullmatch(r"(\[.*\]|[^:]*):(\d+)", entry):
+        return int(with_port[2]) == port and _matches(with_port[1], host, port)
+    if entry in ("", "*"):
+        return entry == "*"
+    try:
+        address = ip_address(host)
+    except ValueError:
+        return host == entry or host.endswith("." + entry.removeprefix("*").removeprefix("."))
+    try:
+        return (getattr(address, "ipv4_mapped", None) or address) in ip_network(entry.strip("[]"), strict=False)
+    except ValueError:
+        return False
+
+
+def _address(host: str, port: int) -> str:
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def _brief(error: BaseException | None) -> str:
+    if isinstance(error, socket.gaierror):
+        return "the name does not resolve"
+    if isinstance(error, OSError) and error.errno and not isinstance(error, ssl.SSLError):
+        return os.strerror(error.errno).lower()
+    return (str(error) or "it closed the connection") if error else "no answer"

@@ -1,0 +1,60 @@
+"""Bounds the bytes in flight, so that a thin link finishes one transfer after another and has room for renewals."""
+
+import asyncio
+import math
+from collections import deque
+
+from ._connection import LARGE_BYTES
+from ._engine import now
+
+LEAST_BYTES = 512 << 10
+TRANSIT_TIME = 2.0  # The window also takes what the link has lately carried in this time.
+FIRST_GUESS = 128 << 10
+
+
+class Window:
+    """It expects each answer to be as large as the recent ones of its kind. The kind "" has only small answers."""
+
+    def __init__(self) -> None:
+        self._expected: dict[str, int] = {"": 0}
+        self._line: deque[tuple[str, int, asyncio.Future[int]]] = deque()
+        self._used = 0
+        self._carried = self._carried_at = 0.0
+
+    async def enter(self, kind: str, size: int) -> int:
+        """Wait for room, in the order of arrival. Pass the result to `leave`."""
+        weight = self._weigh(kind, size)
+        if not weight or (not self._line and self._has_room()):
+            self._used += weight
+            return weight
+        admitted: asyncio.Future[int] = asyncio.Future()
+        self._line.append((kind, size, admitted))
+        try:
+            return await admitted
+        except asyncio.CancelledError:
+            if not admitted.cancelled():
+                self.leave(admitted.result())
+            raise
+
+    def note(self, kind: str, sent: int, received: int) -> None:
+        if kind:
+            self._expected[kind] = max(received, self._expected.get(kind, 0) * 3 // 4)
+        self._carried, self._carried_at = self._lately_carried() + sent + received, now()
+
+    def leave(self, weight: int) -> None:
+        self._used -= weight
+        while self._line and self._has_room():
+            kind, size, admitted = self._line.popleft()
+            if not admitted.cancelled():
+                admitted.set_result(self._weigh(kind, size))
+                self._used += admitted.result()
+
+    def _weigh(self, kind: str, size: int) -> int:
+        weight = size + self._expected.get(kind, FIRST_GUESS)
+        return weight if weight >= LARGE_BYTES else 0
+
+    def _has_room(self) -> bool:
+        return self._used < LEAST_BYTES + self._lately_carried()
+
+    def _lately_carried(self) -> float:
+        return self._carried * math.exp(min(self._carried_at - now(), 0) / TRANSIT_TIME)
