@@ -244,7 +244,7 @@ func raftboard(t testing.TB, dir string, env []string, args ...string) (stdout, 
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Args[0] = "raftboard"
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
-	cmd.Env = append(os.Environ(), append([]string{"RAFTBOARD_AS=worker-1", "HOME=" + dir}, env...)...)
+	cmd.Env = append(os.Environ(), append([]string{"RAFTBOARD_AS=worker-1", "HOME=" + dir, "NO_PROXY=*"}, env...)...)
 	err = cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
