@@ -142,6 +142,9 @@ func (e *endpoint) exit() {
 // retire gives the endpoint up, unless something is under way on it; a session on which
 // nobody waits for anything is nothing.
 func (e *endpoint) retire() bool {
+	if s := e.express.current(); s != nil {
+		s.leave(errRetired) // the next list of members finds it gone
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	busy := e.open

@@ -35,19 +35,27 @@ func (e *endpoint) expressFor(req request) *session {
 	if !req.urgent() {
 		return nil
 	}
-	e.express.mu.Lock()
-	s := e.express.session
-	e.express.mu.Unlock()
+	s := e.express.current()
 	if s == nil {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.heard || s.ended || s.leaving != nil {
+	if s.stalledAt.After(s.heardAt) || !s.heard || s.ended || s.leaving != nil {
 		return nil
 	}
 	return s
 }
+
+func (x *express) current() *session {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.session
+}
+
+// expressStallsAfter is the silence after which renewals return to the first connection, until the second speaks again.
+// A firewall may drop just one of them.
+const expressStallsAfter = time.Second
 
 // alive tells whether the express connection has heard from the node lately.
 func (e *endpoint) alive() bool { return e.express.meter.Quiet() < 2*firstTry }

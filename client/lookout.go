@@ -52,6 +52,9 @@ func (s *session) lookOut() {
 	quiet, owes := s.quietFor()
 	s.watched = owes
 	crowded := s.crowded()
+	if quiet >= expressStallsAfter {
+		s.stalledAt = time.Now()
+	}
 	switch {
 	case !owes:
 	case quiet < quietAfter:

@@ -96,7 +96,8 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 	case <-ctx.Done():
 		return answer{}, unknown, ctx.Err()
 	case <-time.After(d):
-		if !link.Progressing(d, e.alive()) { // another node is behind the same slow link
+		heard := min(e.meter.Quiet(), e.express.meter.Quiet()) < d
+		if !heard || !link.Progressing(d, true) { // else another node is behind the same slow link
 			e.c.routes.failed(e, failedSilent, errSilent, nil)
 		}
 		return answer{}, unknown, errTryOver

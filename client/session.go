@@ -58,6 +58,7 @@ type session struct {
 	watched bool        // that timer is set
 	heardAt time.Time   // when something last came back
 
+	stalledAt    time.Time // when it had last owed an answer for expressStallsAfter
 	forwardingAt time.Time // when the node last said that it is slowly passing calls on to the leader
 }
 

@@ -3,6 +3,7 @@ package client_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -206,6 +207,50 @@ func TestANodeThatFreezesInATransferIsLeftSoon(t *testing.T) {
 			})
 		})
 	}
+}
+
+// lossyConn swallows what is written once lost is set.
+type lossyConn struct {
+	net.Conn
+	lost *atomic.Bool
+}
+
+func (c lossyConn) Write(b []byte) (int, error) {
+	if c.lost.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func TestRenewalsLeaveASecondConnectionThatAFirewallDropped(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		thinLink(cluster, clustertest.Others, 4*megabit)
+		var dials atomic.Int32
+		var lost atomic.Bool
+		c, err := client.Dial(client.Config{Endpoints: cluster.Addrs(), As: "far", Dialer: func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := cluster.Dial(ctx, addr)
+			if dials.Add(1) == 2 {
+				conn = lossyConn{conn, &lost}
+			}
+			return conn, err
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+		loop := openLoop(t, c, client.LoopOptions{})
+		lease, _, err := loop.Claim(t.Context(), "claims/held", client.ClaimOptions{Duration: 9 * time.Second})
+		if err = errors.Join(err, overwrite(t.Context(), loop.Board(), 0, valueOf(400_000))); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		lost.Store(true)
+		if time.Sleep(20 * time.Second); dials.Load() != 2 || lease.Context().Err() != nil {
+			t.Errorf("%d connections, and the lease ended with %v", dials.Load(), context.Cause(lease.Context()))
+		}
+	})
 }
 
 func TestTheCallersOwnDeadlineEndsATransfer(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 )
 
 // Every member pings the Raft port of every other. The round trips size the timeouts and the pipelines, and an
-// election finds its connections open. A ping is an append of term 0, which every release answers and ignores.
+// election finds its connections open. A ping is an append of term 0, which every release answers, and which changes no log.
 const (
 	pingEvery      = 2 * time.Second
 	pingAgainAfter = 500 * time.Millisecond // after one that failed
@@ -106,7 +106,11 @@ func (n *Node) pingLoop() {
 	every := time.NewTicker(pingAgainAfter)
 	defer every.Stop()
 	for {
-		n.transport.pingMembers(n.servers())
+		// Release 0.3.0 takes a ping for a sign of its leader, so none is sent while the followers may be counting its silence.
+		leader, _ := n.Leader()
+		if leader == "" || leader == n.cfg.ID || n.transport.hearing.quiet() < n.nearPatience()/4 {
+			n.transport.pingMembers(n.servers())
+		}
 		select {
 		case <-every.C:
 		case <-n.stop:

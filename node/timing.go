@@ -27,7 +27,11 @@ const (
 
 // withDefaults chooses the timeouts that were not given, so that lease <= heartbeat <= election holds.
 func (t Timing) withDefaults() Timing {
-	t.Heartbeat = cmp.Or(t.Heartbeat, max(t.Lease, min(safeTimeout, cmp.Or(t.Election, safeTimeout))))
+	longest := min(safeTimeout, cmp.Or(t.Election, safeTimeout))
+	if t.Lease != 0 { // raft's heartbeats renew the lease, and get rarer as their timeout grows
+		longest = min(longest, max(2*t.Lease, leastPatience))
+	}
+	t.Heartbeat = cmp.Or(t.Heartbeat, max(t.Lease, longest))
 	t.Election = cmp.Or(t.Election, max(t.Heartbeat, leastPatience))
 	t.Lease = cmp.Or(t.Lease, min(t.Heartbeat, safeTimeout))
 	t.Commit = cmp.Or(t.Commit, DefaultTiming().Commit)

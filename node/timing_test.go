@@ -19,6 +19,9 @@ func TestGivenTimeoutsWinAndTheOthersFit(t *testing.T) {
 		if err := raft.ValidateConfig(rc); err != nil {
 			t.Errorf("%v: %v", given, err)
 		}
+		if given[1] == 0 && rc.HeartbeatTimeout/5 > rc.LeaderLeaseTimeout {
+			t.Errorf("%v: the heartbeats are too rare for the lease", given)
+		}
 		for at, got := range []time.Duration{rc.LeaderLeaseTimeout, rc.HeartbeatTimeout, rc.ElectionTimeout} {
 			if given[at] != 0 && got != given[at] {
 				t.Errorf("%v: raft got %v in place of %v", given, got, given[at])
