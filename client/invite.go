@@ -63,6 +63,10 @@ func (c *Client) invite(ctx context.Context, kind invite.Kind, cred *boardpb.Cre
 			"issue the node's certificate yourself, and start it with --tls-cert, --tls-key, --tls-ca and --join HOST:PORT")
 	}
 	if len(endpoints) == 0 {
+		members.Members = slices.Clone(members.Members)
+		if err := c.readdressLoneNode(ctx, members.Members); err != nil {
+			return Invitation{}, err
+		}
 		if endpoints = memberAddresses(members); len(endpoints) == 0 {
 			return Invitation{}, inviteRefusal(boardpb.Code_CODE_WRONG_STATE, "addresses", "no node has an address that others can dial",
 				"name one with `raftboard invite --address HOST:PORT`, or restart the node with --advertise HOST")
@@ -97,6 +101,21 @@ func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, e
 		members.Members = append(members.Members, &boardpb.Node{GrpcAddr: n.GrpcAddr})
 	}
 	return members, err
+}
+
+// readdressLoneNode asks the only node where it is. If it has just moved, as from dev to serve, its record is out of date,
+// and the string would have no other address.
+func (c *Client) readdressLoneNode(ctx context.Context, members []*boardpb.Node) error {
+	if len(members) != 1 || members[0].Id == "" {
+		return nil
+	}
+	own, err := c.Cluster().Status(ctx, true)
+	for _, n := range own.GetNodes() {
+		if n.Id == members[0].Id {
+			members[0] = &boardpb.Node{GrpcAddr: n.GrpcAddr}
+		}
+	}
+	return err
 }
 
 func memberAddresses(members *wirepb.MembersResponse) (addresses []string) {

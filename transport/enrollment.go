@@ -101,9 +101,10 @@ func (s *Server) enroll(ctx context.Context) error {
 			Hint: fmt.Sprintf("run this as the node's user; if this is that user, run as root: chown -R %d %q", os.Geteuid(), store.Dir())}
 	case err != nil:
 		return &node.DirError{Dir: cfg.DataDir, What: err.Error(), Cause: err, Hint: "delete that file; a member does not need it"}
-	case member && !store.Enrolled():
-		return &node.DirError{Dir: cfg.DataDir, What: "it belongs to a cluster, but does not hold that cluster's certificate authority",
-			Hint: "start it with the flags that it had before; if it has lost its directory tls, copy tls/ca.crt and tls/ca.key from another node"}
+	case member && (!store.Enrolled() || !store.HasAuthority() && s.holdsDevData()): // an adoption may have been cut short
+		if err := s.adopt(); err != nil {
+			return err
+		}
 	}
 	var in invite.Invitation
 	if cfg.Enrollment.JoinString != "" {

@@ -30,12 +30,19 @@ var (
 )
 
 const (
-	answerWithin   = 5 * time.Second
+	answerWithin   = 10 * time.Second // for two new connections in a row, over a long link that loses packets
 	maxAnswerBytes = 1 << 20
 )
 
-// Dialer opens a connection. Trust and FindNode take nil for that of a client, which may use a proxy.
+// Dialer opens a connection. All but Call take nil for that of a client, which may use a proxy.
 type Dialer func(ctx context.Context, addr string) (net.Conn, error)
+
+func (d Dialer) orOfClient() Dialer {
+	if d == nil { // there is no second try, so a proxy that intercepts TLS must not overtake a far node
+		return (&egress.Dialer{HeadStart: egress.LongHeadStart}).Dial
+	}
+	return d
+}
 
 // Trust returns the certificates of the cluster's authorities as PEM. It takes them from the first endpoint that the
 // pinned authority vouches for, and sends no secret.
@@ -46,9 +53,7 @@ func (i Invitation) Trust(ctx context.Context, dial Dialer) ([]byte, error) {
 
 // FindNode is Trust, and also tells which endpoint answered.
 func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bundle []byte, err error) {
-	if dial == nil { // there is no second try, so a proxy that intercepts TLS must not overtake a far node
-		dial = (&egress.Dialer{HeadStart: egress.LongHeadStart}).Dial
-	}
+	dial = dial.orOfClient()
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	type answer struct {

@@ -117,6 +117,13 @@ func (b *AddressBook) Node(id string) *boardpb.Node {
 	return b.nodes[id]
 }
 
+// IDs lists the nodes of the book.
+func (b *AddressBook) IDs() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Sorted(maps.Keys(b.nodes))
+}
+
 // all lists the book in the order of ids. The nodes are shared: nobody may change them.
 func (b *AddressBook) all() []*boardpb.Node {
 	b.mu.Lock()

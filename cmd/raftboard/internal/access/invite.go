@@ -20,6 +20,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/hint"
+	"raftboard/internal/invite"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/profile"
 	"raftboard/transport"
@@ -143,7 +144,27 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, func(addr string) bool { return !cli.IsLoopback(addr) }) {
 		a.console.Warn("note: the string names %s, so it works only on the nodes' machine; --address names others", strings.Join(made.Endpoints, ", "))
 	}
+	if len(f.addresses) > 0 {
+		a.warnOfUncertified(ctx, f.addresses)
+	}
 	return nil
+}
+
+// warnOfUncertified does not refuse, because the same string works once a node has been restarted with the name.
+func (a *app) warnOfUncertified(ctx context.Context, addresses []string) {
+	nodes := slices.Clone(a.g.Endpoints)
+	if members, err := a.remote.Conn.Cluster().Membership(ctx, false); err == nil {
+		nodes = append(nodes, members.Endpoints...)
+	}
+	slices.Sort(nodes)
+	hosts, err := invite.Uncertified(ctx, addresses, slices.Compact(nodes), nil)
+	if err != nil {
+		a.console.Warn("note: --address was not compared with the nodes' certificates: %v", err)
+	}
+	for _, host := range hosts {
+		a.console.WarnOfLoss("warning: no node that answered has %s in its certificate, so the string will not work at that address: "+
+			"restart the node behind it with --cert-host %[1]s, or add the name to its --tls-cert", host)
+	}
 }
 
 // signIn falls back on the node of this machine, so that the first invitation needs no flag.

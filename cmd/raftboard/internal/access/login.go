@@ -134,6 +134,11 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 	if err != nil {
 		return p, nil, err
 	}
+	for try := 0; try < 2 && len(urls) < len(members.Endpoints); try++ { // a new connection to a far node takes longer than one search
+		if more := c.Cluster().HTTPURLs(ctx); len(more) > len(urls) {
+			urls = more
+		}
+	}
 	p = profile.Profile{ClusterID: members.ClusterID, Principal: you.GetPrincipal(), Endpoints: cfg.Endpoints, URLs: urls}
 	// If no address is a member's own, this machine probably cannot reach those, as behind NAT.
 	others := slices.DeleteFunc(slices.Clone(cfg.Endpoints), func(addr string) bool { return slices.Contains(members.Endpoints, addr) })

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/hint"
 	"raftboard/internal/profile"
 	"raftboard/transport"
 )
@@ -54,6 +55,9 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 	cfg.Logger = logger
 	if err := devPort(cfg.GRPCAddr); err != nil {
 		return err
+	}
+	if transport.Enrolled(cfg.DataDir) {
+		return exitcode.Usagef("raftboard serve --data-dir "+hint.Quote(cfg.DataDir), "%s belongs to a cluster that checks logins, and dev would open it to every user of this machine", cfg.DataDir)
 	}
 	fate := "data is kept in " + cfg.DataDir
 	if cfg.DataDir == "" {

@@ -1,0 +1,48 @@
+package invite
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"slices"
+	"sync/atomic"
+)
+
+// Uncertified returns the hosts of addresses that are in the certificate of none of the nodes that answer. It does not dial
+// the addresses, which may work only from elsewhere. The error is ErrUnreachable if no node showed a certificate.
+func Uncertified(ctx context.Context, addresses, nodes []string, dial Dialer) (hosts []string, err error) {
+	dial = dial.orOfClient()
+	for _, addr := range addresses {
+		if host, _, _ := net.SplitHostPort(addr); !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin/2) // one connection instead of two
+	defer cancel()
+	shown := make(chan *x509.Certificate, len(nodes))
+	for _, addr := range nodes {
+		go func() { shown <- certificateAt(ctx, addr, dial) }()
+	}
+	err = ErrUnreachable
+	for i := 0; i < len(nodes) && len(hosts) > 0; i++ {
+		if cert := <-shown; cert != nil {
+			hosts, err = slices.DeleteFunc(hosts, func(host string) bool { return cert.VerifyHostname(host) == nil }), nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return hosts, nil
+}
+
+// certificateAt is nil if no node answers. It verifies nothing, because it sends no secret and only a warning depends on it.
+func certificateAt(ctx context.Context, addr string, dial Dialer) *x509.Certificate {
+	var shown atomic.Pointer[x509.Certificate]
+	_, _ = authorities(ctx, addr, dial, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true,
+		VerifyConnection: func(s tls.ConnectionState) error {
+			shown.Store(s.PeerCertificates[0])
+			return nil
+		}})
+	return shown.Load()
+}
