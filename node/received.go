@@ -34,6 +34,7 @@ func (g *guardedTransport) receive() {
 			if rpc.Command = commitOnlyWhatMatches(rpc.Command); g.rewrite != nil {
 				rpc.Command = g.rewrite(rpc.Command)
 			}
+			g.watchArrival(&rpc)
 			select {
 			case g.received <- rpc:
 				g.hearing.note(rpc.Command, false)

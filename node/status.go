@@ -70,6 +70,9 @@ func (n *Node) Status() Status {
 	return s
 }
 
+// RoundTrips returns Status.RoundTrips without reading the disk.
+func (n *Node) RoundTrips() map[string]time.Duration { return n.transport.trips.all() }
+
 // undatedEntries is how many entries at the beginning of a log may lack the time at which they
 // were written: the first one of a cluster is not a leader's.
 const undatedEntries = 4
@@ -143,7 +146,12 @@ func (n *Node) Ready() error {
 		}
 		return nil
 	}
+	if err := n.transport.arriving.Load().unfinished(); err != nil {
+		return err
+	}
 	switch id, _ := n.Leader(); {
+	case len(n.servers()) == 0 && id != "":
+		return errors.New("catching up: it has no entry yet")
 	case len(n.servers()) == 0:
 		return errors.New("not a member of a cluster yet")
 	case id == "":

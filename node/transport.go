@@ -58,6 +58,7 @@ type guardedTransport struct {
 	received chan raft.RPC // what peers ask, looked at
 	muted    atomic.Bool
 	sent     atomic.Uint64 // snapshots, or what became of them
+	arriving atomic.Pointer[arrivingSnapshot]
 	hearing  hearing
 	trips    roundTrips
 	order    *sendOrder

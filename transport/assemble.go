@@ -40,7 +40,8 @@ func (s *Server) assembleMember() {
 		Identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
 		Leaving:  make(chan struct{}), Draining: make(chan struct{}), Finished: make(chan struct{})}
 	s.enlist = peer.NewEnlistment(peer.Config{Join: cfg.Join, BootstrapExpect: cfg.BootstrapExpect, Nonvoter: cfg.Nonvoter,
-		Invited: cfg.Enrollment.JoinString != "", ClusterName: cfg.ClusterName, Timing: cfg.statedTiming(), Logger: cfg.Logger}, s.member, s.dir, book, s.wire)
+		Invited: cfg.Enrollment.JoinString != "", ClusterName: cfg.ClusterName, Timing: cfg.statedTiming(), GivenTiming: cfg.Timing,
+		Dial: cfg.Network.Dial, Logger: cfg.Logger}, s.member, s.dir, book, s.wire)
 	s.member.Waiting = s.enlist.Waiting
 	s.forward = peer.NewForwarder(s.enlist.Links)
 }
@@ -60,7 +61,7 @@ func (s *Server) assembleAPI() (err error) {
 		}
 		return sessions.Inside.Load(), watchers.Inside.Load() + together.Inside.Load(), refused
 	}
-	s.monitor = &monitor.Monitor{Member: s.member, Links: s.enlist.Links, Wire: s.wire, Load: load,
+	s.monitor = &monitor.Monitor{Member: s.member, Links: s.enlist.Links, Wire: s.wire, Load: load, Timing: cfg.Timing,
 		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Memory: cfg.Memory, HTTPURL: s.httpURL(), Started: time.Now()}
 	if s.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.monitor.Now); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport/internal/backups"
+	"raftboard/transport/internal/monitor"
 	"raftboard/transport/internal/service"
 )
 
@@ -86,6 +87,9 @@ type backupSource struct {
 
 func (b backupSource) CatchUp(ctx context.Context) error {
 	if _, refused := b.service.BackupView(ctx, b.Node, false); refused != nil {
+		if monitor.CatchingUp(b.Node) {
+			return backups.ErrBehind
+		}
 		return errors.New(refused.Message)
 	}
 	return nil

@@ -591,6 +591,10 @@ func TestStatusNamesABlockedRaftPortAndASecondCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := foundEnrolled(t, 1, nil)
+		// A port forwarder that leads nowhere takes connections, so the node is admitted.
+		if _, err := e.Net.Listen(e.Members[1].Host + ":1"); err != nil {
+			t.Fatal(err)
+		}
 		e.change = func(c *transport.Config) { c.AdvertiseRaft = e.Members[1].Host + ":1" }
 		e.mustJoin(1, e.joinString(0, 0).Text)
 		time.Sleep(15 * time.Second)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -106,6 +107,10 @@ func TestThreeNodesAreOperatedFromTheCommandLine(t *testing.T) {
 	if s.Health != "healthy" || s.CanLose != 1 {
 		t.Errorf("%+v", s)
 	}
+	c.awaits("one that shows its round trips", func(*statusJSON) bool {
+		text, _, _ := c.run("status")
+		return regexp.MustCompile(`ROUND TRIP from n3   to n1 <?\d+ms   to n2 <?\d+ms\nELECTIONS \d+ in`).MatchString(text)
+	})
 	c.must("set", "draft", `"kept"`)
 	next := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[s.Leader.Name]
 	c.awaits("one whose nodes are all announced", func(*statusJSON) bool { // founders announce themselves one by one

@@ -40,6 +40,7 @@ func Status(s *wirepb.StatusResponse) Object {
 	o.Add("nodes", nodes)
 	o.Add("boards", boards)
 	o.Add("leaderships", terms)
+	o.Add("recent_elections", s.GetRecentElections())
 	o.Add("warnings", append([]string{}, s.GetWarnings()...))
 	return o
 }
@@ -62,6 +63,17 @@ func Node(n *wirepb.NodeState) Object {
 	o.AddSet("memory_bytes", n.GetMemoryBytes())
 	if n.GetBackups() != nil {
 		o.Add("backups", backups(n))
+	}
+	var trips []Object
+	for _, trip := range n.GetRoundTrips() {
+		t := Obj("node_id", trip.GetNodeId(), "reachable", !trip.GetUnreachable())
+		if !trip.GetUnreachable() {
+			t.Add("ms", trip.GetMs())
+		}
+		trips = append(trips, t)
+	}
+	if len(trips) > 0 {
+		o.Add("round_trips", trips)
 	}
 	o.AddSet("note", n.GetNote())
 	return o

@@ -26,6 +26,7 @@ type Now struct {
 	CAExpires          time.Time              // of the authority behind the own certificate; zero without TLS
 	Backups            *wirepb.BackupState    // nil without a schedule
 	BackupFailures     uint64
+	RecentElections    uint32 // in the last hour
 }
 
 // boardLabels is how many boards have series of their own; further ones are added up.
@@ -91,6 +92,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	}
 	o.gauge("raftboard_clock_seconds", "This node's wall clock, in seconds since 1970.", float64(now.Node.Wall().UnixMilli())/1000)
 	o.raft(now.Node.Status(), now.NameOf)
+	o.gauge("raftboard_raft_recent_elections", "Leaders that were elected in the last hour.", float64(now.RecentElections))
 	view := now.Node.View()
 	o.gauge("raftboard_memory_used_bytes", "What all boards count against the memory budget.", float64(view.MemoryUsed()))
 	if view.Cluster().Level >= fsmstate.Level3 {
@@ -140,6 +142,13 @@ func (o out) raft(s node.Status, nameOf func(string) string) {
 		behind := max(s.LastLog, c.LastLog) - c.LastLog
 		o.gauge("raftboard_raft_peer_lag_entries", "Entries of the leader's log that a follower lacks; on the leader only.", float64(behind),
 			"peer", nameOf(id))
+	}
+	for id, trip := range s.RoundTrips {
+		o.gauge("raftboard_raft_peer_reachable", "1 while the Raft port of another member answers this node.", oneIf(trip >= 0), "peer", nameOf(id))
+		if trip >= 0 {
+			o.gauge("raftboard_raft_peer_round_trip_seconds", "The shortest recent round trip to the Raft port of another member.", trip.Seconds(),
+				"peer", nameOf(id))
+		}
 	}
 	if s.OldestLog >= 0 {
 		o.gauge("raftboard_oldest_log_age_seconds", "Age of the oldest entry in the log.", s.OldestLog.Seconds())

@@ -201,6 +201,7 @@ type ClusterNode = {
   disk_free_bytes: number;
   uptime_ms: number;
   note?: string;
+  round_trips?: { node_id: string; reachable: boolean; ms?: number }[];
   backups?: { every_ms: number; keep: number; directory: string; newest?: { age_ms: number }; failure?: string };
 };
 type Cluster = {
@@ -209,6 +210,7 @@ type Cluster = {
   health: string;
   voters: number;
   can_lose: number;
+  recent_elections: number;
   term: number;
   level: number;
   leader?: { name: string };

@@ -137,6 +137,9 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 	if c == nil { // it may be younger than what this node has applied
 		view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: newsWait})
 		if err != nil {
+			if why := s.Member.Ready(); why != nil { // such as how far it has caught up
+				err = fmt.Errorf("%w (%w)", err, why)
+			}
 			return nil, refusal.NotDone("whether the credential holds is not known: "+err.Error(), "repeat it, also at another node")
 		}
 		c = findCaller(view, token, cert)

@@ -28,6 +28,9 @@ const (
 	overdueAfter = 15 * time.Minute // a backup that takes longer is reported, because its disk may hang
 )
 
+// ErrBehind is the error of Source.CatchUp on a node that is still receiving the log. It is no failure of a backup.
+var ErrBehind = errors.New("the node is catching up")
+
 // Source is the node whose state is backed up.
 type Source interface {
 	// CatchUp waits until the node has every write that was acknowledged before the call.
@@ -173,7 +176,9 @@ func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.T
 			s.update(func() { s.failure = before }) // the warning must not outlast the outage
 			return true
 		}
-		if ctx.Err() == nil && time.Since(started) > startGrace {
+		if errors.Is(err, ErrBehind) {
+			s.update(func() { s.failure = before })
+		} else if ctx.Err() == nil && time.Since(started) > startGrace {
 			s.failed(fmt.Errorf("%w; the node keeps trying, so bring a majority of the nodes back", err))
 		}
 		_ = concurrent.Sleep(ctx, min(firstRetry, s.Every))

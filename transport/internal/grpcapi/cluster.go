@@ -110,7 +110,7 @@ func (f *ClusterFace) logAct(actor *boardpb.Actor, act, target string) {
 }
 
 // majorityLost answers, when so few voters answer that there can be no leader, which ones have
-// to come back and how; nil when enough do. It takes statusTimeout at most.
+// to come back and how; nil when enough do.
 func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardpb.Result {
 	var missing []string
 	for _, n := range f.Monitor.AskStates(ctx, voters) {

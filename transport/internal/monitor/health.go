@@ -109,8 +109,12 @@ func (s *Monitor) Now() metrics.Now {
 		caExpires = s.Wire.Files.AuthorityExpires()
 	}
 	sessions, watchers, refused := s.Load()
+	var elections uint32
+	if n := s.Member.Node.Load(); n != nil {
+		elections = recentElections(n.View().Cluster(), n.Wall())
+	}
 	return metrics.Now{
-		Ready: s.Member.Ready() == nil, CAExpires: caExpires, CertTTL: s.CertTTL,
+		Ready: s.Member.Ready() == nil, CAExpires: caExpires, CertTTL: s.CertTTL, RecentElections: elections,
 		Node: s.Member.Node.Load(), Sessions: sessions, Watchers: watchers,
 		Refused:  refused,
 		LogBytes: dirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),

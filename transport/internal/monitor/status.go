@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/platform"
+	"raftboard/node"
 	"raftboard/transport/internal/backups"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/query"
@@ -29,6 +31,8 @@ const unknownAuthority = "certificate signed by unknown authority"
 // peerStates asks another node for its row of the status.
 type peerStates interface {
 	State(ctx context.Context, id string) (*wirepb.NodeState, error)
+	Timing(id string) (t node.Timing, known bool)
+	Known() []string
 }
 
 // Monitor reports how this node and its cluster are.
@@ -42,6 +46,7 @@ type Monitor struct {
 	Memory  uint64 // that this process may use
 	HTTPURL string // where this node serves HTTP, or ""
 	Started time.Time
+	Timing  node.Timing       // as it was given
 	Backups *backups.Schedule // nil if this node takes none
 
 	AdmitsNodes bool          // this node holds the key of the authority
@@ -89,13 +94,18 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 	view := n.View()
 	answer.Cluster, answer.Boards = query.ShownCluster(view, actor), query.BoardRows(view, actor)
 	answer.Memory = query.MemoryBudget(view)
+	answer.RecentElections = recentElections(view.Cluster(), n.Wall())
 	own := n.Status()
+	voters := len(own.Voters)
 	if local {
 		answer.Nodes = []*wirepb.NodeState{s.OwnState()}
 	} else {
-		answer.Nodes = s.AskStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
+		answer.Nodes, voters = s.askMembers(ctx, own)
+		noteProgress(answer.Nodes)
+		q := quorum{nodes: answer.Nodes, voters: voters, expected: expectedEntry(answer.Nodes, own, n.Status()), timingOf: s.timingOf}
+		answer.CanLose = uint32(q.canLose())
 		// These are faults of the cluster. They must not fail the check of a single node.
-		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
+		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(voters, answer.Nodes), q.warnings(), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
 			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
@@ -104,35 +114,28 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 			answer.Warnings = append(answer.Warnings, state.CertificateWarning)
 		}
 	}
-	for _, state := range answer.Nodes { // suffrage as this node knows it
-		if slices.Contains(own.Nonvoters, state.Id) {
-			state.Suffrage = "nonvoter"
-		} else if slices.Contains(own.Voters, state.Id) {
-			state.Suffrage = "voter"
-		}
-	}
-	s.judge(answer, len(own.Voters), local)
+	s.judge(answer, voters, local)
 	return answer
 }
 
 // judge says how the cluster is, in words.
 func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	answer.Voters = uint32(voters)
-	reachable, troubled := 0, 0
+	reachable, troubled, fed := 0, 0, false
 	for _, n := range answer.Nodes {
-		if n.Suffrage == "voter" && n.Role != "unreachable" {
+		if n.Id == answer.NodeId { // what a leader sends may fill a thin link, so that the others' answers come too late
+			fed = strings.HasPrefix(n.Note, catchingUpNote)
+		}
+		if answeringVoter(n) {
 			reachable++
 		}
 		if !n.Ready {
 			troubled++
 		}
 	}
-	if !local {
-		answer.CanLose = uint32(max(0, reachable-(voters/2+1)))
-		if voters > 0 && reachable <= voters/2 {
-			answer.Warnings = append(answer.Warnings,
-				"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
-		}
+	if !local && !fed && voters > 0 && reachable <= voters/2 {
+		answer.Warnings = append(answer.Warnings,
+			"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
 	}
 	switch {
 	case answer.Leader == nil:
@@ -230,7 +233,21 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 	state.Digest, state.DigestIndex = digest[:], view.Applied()
 	state.StateBytes = view.StateBytes()
 	state.LeaderChanges = leaderChanges(view.Cluster())
+	for _, id := range slices.Sorted(maps.Keys(own.RoundTrips)) {
+		trip := own.RoundTrips[id]
+		state.RoundTrips = append(state.RoundTrips, &wirepb.RoundTrip{NodeId: id, Ms: float64(max(trip, 0).Microseconds()) / 1000, Unreachable: trip < 0})
+	}
 	return state
+}
+
+// recentElections counts the leaders that were elected in the last hour. A cluster's first one replaced nobody.
+func recentElections(c *boardpb.ClusterRecord, now time.Time) (elections uint32) {
+	for i, l := range c.Leaderships {
+		if i > 0 && l.Term != c.Leaderships[i-1].Term && now.Sub(time.UnixMilli(l.WallMs)) < time.Hour {
+			elections++
+		}
+	}
+	return elections
 }
 
 // leaderChanges counts the elections among the leaderships the record remembers. It can hold a term twice.

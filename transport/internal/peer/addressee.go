@@ -3,7 +3,6 @@ package peer
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -43,7 +42,7 @@ func (p *Links) State(ctx context.Context, id string) (*wirepb.NodeState, error)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.patience(id))
 	defer cancel()
 	answer, err := peer.NodeStatus(p.sign(ctx), &wirepb.NodeStatusRequest{})
 	if err != nil {
@@ -60,6 +59,3 @@ func (p *Links) Ready(ctx context.Context, id string) bool {
 	state, err := p.State(ctx, id)
 	return err == nil && state.Ready
 }
-
-// statusTimeout bounds how long status waits for another node.
-const statusTimeout = time.Second

@@ -20,9 +20,8 @@ import (
 // is refused (RAFT P26, P27).
 
 const (
-	rivalWait    = time.Second         // how long a known address has to answer
 	rivalsAtOnce = 16                  // addresses asked at one time; more callers wait
-	claimTimeout = 3 * time.Second     // a start waits so long for those who do not answer
+	claimTimeout = 5 * time.Second     // a start waits so long for those who do not answer
 	renewEvery   = 5 * time.Second     // between two announcements of a running member
 	processHdr   = "raftboard-process" // with the answer to a Hello: which process it is
 	rivalHint    = "a data directory belongs to one process; stop it, or join with an empty directory"
@@ -54,25 +53,18 @@ func (e *Enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
 	case <-ctx.Done(): // the caller is gone; nothing is learned from it
 		return known
 	}
-	if !e.answersAs(ctx, known.GrpcAddr, n) {
+	if !e.answersAs(ctx, known.GrpcAddr, n) && ctx.Err() == nil { // a question that was cut short proves nothing
 		return nil
 	}
 	return known
 }
 
 // answersAs says whether a live process with the id of n, and other addresses than n has,
-// answers at addr. It dials anew, so that an old connection decides nothing, and states no
-// addresses of its own: the question cannot raise another one.
+// answers at addr.
 func (e *Enlistment) answersAs(ctx context.Context, addr string, n *boardpb.Node) bool {
-	conn, err := e.wire.Peer(addr)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, rivalWait)
+	ctx, cancel := context.WithTimeout(ctx, e.Links.patience(n.Id))
 	defer cancel()
-	hello, err := wirepb.NewPeerClient(conn).Hello(ctx, &wirepb.HelloRequest{
-		ClusterId: e.ClusterID(), To: n.Id, Node: &boardpb.Node{Id: e.self.Id, Name: e.self.Name}})
+	hello, err := e.whoAnswers(ctx, addr, n.Id)
 	return err == nil && hello.Refused == "" && hello.GetNode().GetId() == n.Id && !sameAddrs(hello.Node, n)
 }
 
@@ -173,9 +165,9 @@ func (e *Enlistment) greetMember(ctx context.Context, id string) (*wirepb.HelloR
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nearPatience+e.Links.patience(id)) // it may first wait for a rival
 	defer cancel()
-	return peer.Hello(ctx, &wirepb.HelloRequest{ClusterId: e.ClusterID(), To: id, Node: e.self, Timing: timingOf(e.cfg.Timing)})
+	return peer.Hello(ctx, &wirepb.HelloRequest{ClusterId: e.ClusterID(), To: id, Node: e.self, Timing: timingOf(e.cfg.GivenTiming)})
 }
 
 // sayRefused logs a refusal, and the way back where there is one.

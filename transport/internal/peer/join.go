@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -26,11 +27,11 @@ import (
 )
 
 const (
-	discoverEvery  = 300 * time.Millisecond // between two rounds of Hello, with jitter
-	helloTimeout   = 2 * time.Second
-	joinTimeout    = 8 * time.Second
-	seenFor        = 5 * time.Second  // a fresh node not heard of for so long is forgotten
-	progressEvery  = 10 * time.Second // how often a waiting node says what it waits for
+	discoverEvery  = 300 * time.Millisecond             // between two rounds of Hello, with jitter
+	helloTimeout   = farPatience + 500*time.Millisecond // the other node may first wait for a rival
+	joinTimeout    = 15 * time.Second                   // the leader dials back, and commits twice
+	seenFor        = 2 * helloTimeout                   // a fresh node not heard of for so long is forgotten
+	progressEvery  = 10 * time.Second                   // how often a waiting node says what it waits for
 	maxJoinTargets = 64
 )
 
@@ -41,7 +42,9 @@ type Config struct {
 	Nonvoter        bool
 	Invited         bool // by a join string, which was accepted only because the node's name was free
 	ClusterName     string
-	Timing          node.Timing
+	Timing          node.Timing // what a new node is compared by
+	GivenTiming     node.Timing // zero where the node chooses
+	Dial            func(ctx context.Context, addr string) (net.Conn, error)
 	Logger          hclog.Logger
 }
 
@@ -77,6 +80,8 @@ type Enlistment struct {
 	conns  map[string]*grpc.ClientConn
 	named  map[string]string // the name that an address of --join was found by
 	closed bool
+
+	reached []*boardpb.Node // see reachRaft
 }
 
 // sighting is a fresh node as it described itself last.
@@ -94,7 +99,7 @@ func NewEnlistment(cfg Config, local *member.Local, dir *node.Dir, book *Address
 		asking:  make(chan struct{}, rivalsAtOnce), refusals: rate.Sometimes{First: 1, Interval: progressEvery},
 		enlisted: make(chan struct{}), seen: map[string]*sighting{}, conns: map[string]*grpc.ClientConn{},
 	}
-	e.Links = newPeerLinks(e.self.Id, e.ClusterID, book, wire)
+	e.Links = newPeerLinks(e.self.Id, e.ClusterID, e.roundTrips, book, wire)
 	if e.ClusterID() != "" {
 		e.done()
 	}
@@ -296,7 +301,7 @@ func (e *Enlistment) join(ctx context.Context, via helloAnswer) (waits string, e
 		if r := refusal.ResultFromError(err); r.GetHint() != "" {
 			why += "; " + r.Hint
 		}
-		return fmt.Sprintf("cluster %s at %s does not let this node in: %s", via.hello.ClusterId, via.addr, refusal.Clip(why, 512)), nil
+		return fmt.Sprintf("cluster %s at %s does not let this node in: %s", via.hello.ClusterId, via.addr, refusal.Clip(why, 1024)), nil
 	}
 	for _, n := range answer.Nodes {
 		e.book.learn(n)
@@ -383,7 +388,11 @@ func (e *Enlistment) takeDown(a helloAnswer) {
 }
 
 func (e *Enlistment) ownHello() *wirepb.HelloRequest {
-	return &wirepb.HelloRequest{ClusterId: e.ClusterID(), Node: e.self, Timing: timingOf(e.cfg.Timing), Seen: e.seenIDs()}
+	cluster, timing := e.ClusterID(), e.cfg.Timing
+	if cluster != "" { // no release compares the timing in a member's Hello, and status needs the flags
+		timing = e.cfg.GivenTiming
+	}
+	return &wirepb.HelloRequest{ClusterId: cluster, Node: e.self, Timing: timingOf(timing), Seen: e.seenIDs()}
 }
 
 // sight notes a fresh node. Who called without saying what it sees keeps what it said before.

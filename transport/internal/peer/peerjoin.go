@@ -57,7 +57,8 @@ func (f *Handler) Hello(ctx context.Context, request *wirepb.HelloRequest) (*wir
 	if err := grpc.SetHeader(ctx, metadata.Pairs(processHdr, f.enlist.process)); err != nil {
 		return nil, err
 	}
-	return f.enlist.answerHello(ctx, request), nil
+	answer := f.enlist.answerHello(ctx, request)
+	return answer, status.FromContextError(ctx.Err()).Err() // a search for a rival that was cut short must not stop the caller
 }
 
 func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloRequest) *wirepb.HelloResponse {
@@ -93,6 +94,7 @@ func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloReque
 		}
 	case ours != "" && request.ClusterId == ours && e.member.NodeByID(caller.Id) != nil:
 		e.book.learn(caller)
+		e.Links.noteGreeting(caller.Id, request.Timing)
 		e.greeted(caller.Id)
 	}
 	answer.Seen, answer.Leader = e.seenIDs(), e.member.Leader()
@@ -147,6 +149,9 @@ func (f *Handler) Join(ctx context.Context, request *wirepb.JoinRequest) (*wirep
 	if !n.IsLeader() {
 		return f.passJoinOn(ctx, n, request)
 	}
+	if refused := f.enlist.dialBack(ctx, n, request.Node); refused != nil {
+		return nil, refusal.StatusOf(refused, f.member.Leader())
+	}
 	if err := n.AddNode(ctx, request.Node, request.Nonvoter); err != nil {
 		return nil, refusal.StatusOf(refusal.ResultOf(err), f.member.Leader())
 	}
@@ -171,7 +176,7 @@ func (f *Handler) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 		return refusal.New(boardpb.Code_CODE_WRONG_STATE,
 			fmt.Sprintf("this is cluster %s, node %s belongs to cluster %s", ours.ClusterID, request.Node.Name, refusal.Clip(request.ClusterId, 64)),
 			"join that cluster's nodes, or start it with an empty --data-dir to become a new member here")
-	case !sameTiming(request.Timing, e.cfg.Timing):
+	case !sameTiming(request.Timing, e.cfg.Timing) && e.member.NodeByID(request.Node.Id) == nil: // members change their flags one by one
 		t := e.cfg.Timing
 		return refusal.New(boardpb.Code_CODE_WRONG_STATE,
 			fmt.Sprintf("this cluster runs with heartbeat %v, election %v, lease %v, and node %s with %v", t.Heartbeat, t.Election,
@@ -191,7 +196,7 @@ func (f *Handler) passJoinOn(ctx context.Context, n *node.Node, request *wirepb.
 	if err != nil {
 		return nil, refusal.StatusOf(refusal.NotDone(err.Error(), "repeat it"), f.member.Leader())
 	}
-	return peer.Join(metadata.AppendToOutgoingContext(ctx, auth.HopHeader, f.member.Self.Id), request)
+	return peer.Join(metadata.AppendToOutgoingContext(ctx, auth.HopHeader, f.member.Self.Id, sourceHeader, sourceOf(ctx)), request)
 }
 
 // OpenRaftPort begins to take Raft's connections.

@@ -39,9 +39,13 @@ type Links struct {
 	// meter counts all connections together. Only that to the leader carries more than a few bytes.
 	meter transfer.Meter
 
+	roundTrips func() map[string]time.Duration
+
 	mu     sync.Mutex
 	links  map[string]*peerLink
 	closed bool
+
+	greetings map[string]greeting
 }
 
 type peerLink struct {
@@ -49,9 +53,13 @@ type peerLink struct {
 	conn *grpc.ClientConn
 }
 
-func newPeerLinks(self string, cluster func() string, book *AddressBook, wire *wire.Wire) *Links {
-	return &Links{self: self, cluster: cluster, book: book, wire: wire, links: map[string]*peerLink{}}
+func newPeerLinks(self string, cluster func() string, roundTrips func() map[string]time.Duration, book *AddressBook, wire *wire.Wire) *Links {
+	return &Links{self: self, cluster: cluster, book: book, wire: wire, links: map[string]*peerLink{},
+		roundTrips: roundTrips, greetings: map[string]greeting{}}
 }
+
+// Known lists the nodes whose addresses this node has.
+func (p *Links) Known() []string { return p.book.IDs() }
 
 // to answers a client of the Peer service of a node. It does not block.
 func (p *Links) to(id string) (wirepb.PeerClient, error) {

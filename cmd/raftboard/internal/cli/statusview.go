@@ -10,8 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// otherViewsTimeout bounds the wait for other nodes. Each of them waits a second for its own peers.
-const otherViewsTimeout = 4 * time.Second
+// otherViewsTimeout bounds the wait for other nodes. Each needs a new connection, and waits a second for its dead peers.
+const otherViewsTimeout = 6 * time.Second
 
 // bestStatus asks the other endpoints and members after one node knew no leader. That node may be
 // fresh or cut off while the cluster works. The view with the newest leader wins.

@@ -155,6 +155,9 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	if line := backupsLine(s); line != "" {
 		_, _ = fmt.Fprintln(w, line)
 	}
+	for _, line := range networkLines(s) {
+		_, _ = fmt.Fprintln(w, line)
+	}
 	if len(s.GetBoards()) > 0 {
 		_, _ = fmt.Fprintln(w)
 		if err := a.console.Out.Print(render.View{Table: cli.BoardTable(s.GetBoards())}); err != nil {

@@ -44,6 +44,15 @@ groups:
           summary: Prometheus has no target for a voter that runs, so no alert covers its disk, certificate or backups.
           runbook_url: docs/monitoring.md#no-metrics
 
+      # The leader does not notice a broken link between two followers, which they need once it fails.
+      - alert: RaftboardLinkDown
+        expr: raftboard_raft_peer_reachable{job="raftboard"} == 0 and on (namespace, job, peer) raftboard_raft_peer_reachable{job="raftboard"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} does not reach the Raft port of {{ $labels.peer }}, although another node does.
+          runbook_url: docs/monitoring.md#how-many-nodes-the-cluster-can-lose
+
       - alert: RaftboardNodeNotReady
         expr: raftboard_ready{job="raftboard"} == 0
         for: 5m

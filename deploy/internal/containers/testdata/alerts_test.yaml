@@ -263,6 +263,22 @@ tests:
               summary: The clocks of two nodes differ by more than 2 s. `raftboard status` names them.
               runbook_url: docs/operate.md#clocks
 
+  # First one link to n3 breaks, and then n3 stops, which other alerts report.
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_raft_peer_reachable{job="raftboard",instance="n1",peer="n3"}', values: 1x29 0x30}
+      - {series: 'raftboard_raft_peer_reachable{job="raftboard",instance="n2",peer="n3"}', values: 1x9 0x50}
+    alert_rule_test:
+      - {alertname: RaftboardLinkDown, eval_time: 14m}
+      - {alertname: RaftboardLinkDown, eval_time: 40m}
+      - alertname: RaftboardLinkDown
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n2, peer: n3}
+            exp_annotations:
+              summary: Node n2 does not reach the Raft port of n3, although another node does.
+              runbook_url: docs/monitoring.md#how-many-nodes-the-cluster-can-lose
+
   # The fifth pod becomes Pending, so its series end and no scrape fails.
   - interval: 1m
     input_series:

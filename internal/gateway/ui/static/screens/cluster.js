@@ -32,6 +32,16 @@ function newestBackup({ backups }) {
     ${failure && html`<span class="badge bad">last try failed</span>`}`;
 }
 
+/** @param {ClusterNode} from @param {ClusterNode[]} nodes */
+const roundTrips = (from, nodes) =>
+  nodes.map((to) => {
+    const trip = from.round_trips?.find((trip) => trip.node_id === to.id);
+    if (!trip) return null;
+    const { ms = 0, reachable } = trip;
+    const time = ms < 1 ? "<1 ms" : `${number(Math.round(ms))} ms`;
+    return html`<span class="below"><small>to ${to.name}</small> ${reachable ? time : html`<span class="badge bad">no answer</span>`}</span>`;
+  });
+
 export function ClusterScreen() {
   const { cluster } = useSession();
   if (!cluster) return null;
@@ -43,7 +53,7 @@ export function ClusterScreen() {
   return html`
     <div class="tiles">
       ${tile("Health", html`<span class="word">${cluster.health}</span>`, html`<small>${cluster.cluster_name && `${cluster.cluster_name} · `}Feature level ${cluster.level}</small>`)}
-      ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term}</small>`)}
+      ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term} · ${plural(cluster.recent_elections, "election")} in the last hour</small>`)}
       ${tile("Can lose", plural(cluster.can_lose, "node"), html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
       ${cluster.memory && tile("Memory budget", `${Math.floor((100 * cluster.memory.used_bytes) / cluster.memory.budget_bytes)} %`, html`<small>${bytes(cluster.memory.used_bytes)} of ${bytes(cluster.memory.budget_bytes)} used</small>`)}
     </div>
@@ -63,6 +73,7 @@ export function ClusterScreen() {
           "name",
         ],
         ["Lag in entries", ifReachable((node) => number(Math.max(0, committed - node.applied))), "number tight"],
+        ["Round trips", (node) => (node.round_trips ? roundTrips(node, nodes) : "–"), "number tight"],
         ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number tight"],
         ["Newest backup", ifReachable(newestBackup), "number tight"],
         ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number tight"],
@@ -90,7 +101,7 @@ export function ClusterScreen() {
         [
           ["Term", (l) => l.term],
           ["Leader", (l) => nodes.find((node) => node.id === l.node_id)?.name ?? html`A former member <small>${l.node_id}</small>`],
-          ["Last commit before it", (l) => age(l.time) || "–", "number"],
+          ["Elected", (l) => age(l.time) || "–", "number"],
         ],
         "No node has led yet.",
       ),

@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	wirepb "raftboard/transport/pb"
+)
+
+// networkLines shows what each node measures to the others, and the elections. It is empty for a lone node, and for a node
+// of an older release, which reports neither.
+func networkLines(s *wirepb.StatusResponse) (lines []string) {
+	names := map[string]string{}
+	for _, n := range s.GetCluster().GetNodes() {
+		names[n.GetId()] = n.GetName()
+	}
+	for _, n := range s.GetNodes() {
+		names[n.GetId()] = n.GetName()
+	}
+	countsElections := false
+	for _, n := range s.GetNodes() {
+		var trips []string
+		for _, trip := range n.GetRoundTrips() {
+			trips = append(trips, "to "+cmp.Or(names[trip.GetNodeId()], trip.GetNodeId())+" "+tripText(trip))
+		}
+		if slices.Sort(trips); len(trips) > 0 {
+			lines = append(lines, "ROUND TRIP from "+n.GetName()+"   "+strings.Join(trips, "   "))
+			countsElections = countsElections || n.GetId() == s.GetNodeId()
+		}
+	}
+	if countsElections {
+		lines = append(lines, fmt.Sprintf("ELECTIONS %d in the last hour", s.GetRecentElections()))
+	}
+	return lines
+}
+
+func tripText(trip *wirepb.RoundTrip) string {
+	switch {
+	case trip.GetUnreachable():
+		return "no answer"
+	case trip.GetMs() < 1:
+		return "<1ms"
+	}
+	return fmt.Sprintf("%.0fms", trip.GetMs())
+}

@@ -1,0 +1,78 @@
+package transport_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+// wantCanLose asks the given nodes. An empty warning means that there is none.
+func wantCanLose(t *testing.T, c *clustertest.Cluster, want uint32, warning string, at ...int) {
+	t.Helper()
+	for _, i := range at {
+		s := clusterStatus(t, c, i)
+		if all := strings.Join(s.Warnings, "\n"); s.CanLose != want || !strings.Contains(all, warning) || warning == "" && all != "" {
+			t.Errorf("node %d can lose %d and warns %q; want %d and %q", i, s.CanLose, all, want, warning)
+		}
+	}
+}
+
+func TestCanLoseFallsWhenTheFollowersDoNotReachEachOther(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		leader := c.Leader()
+		followers := others(c, leader)
+		linkNodes(c, followers[0], followers[1], clustertest.Shape{Cut: true})
+		time.Sleep(12 * time.Second)
+		wantCanLose(t, c, 0, "cannot reach the Raft port", leader)
+		linkNodes(c, followers[0], followers[1], clustertest.Shape{})
+		time.Sleep(3 * time.Second)
+		wantCanLose(t, c, 1, "", leader)
+	})
+}
+
+func TestCanLoseFallsWhileOneNodeHasATimeoutThatIsTooShort(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		lease := 250 * time.Millisecond
+		c := clustertest.Start(t, clustertest.Options{Configure: func(i int, cfg *transport.Config) {
+			if i == 2 {
+				cfg.Timing.Lease = lease
+			}
+		}})
+		for i := range 2 {
+			linkNodes(c, i, 2, clustertest.Shape{Delay: 138 * time.Millisecond})
+		}
+		time.Sleep(15 * time.Second)
+		wantCanLose(t, c, 0, "node n3 runs with --leader-lease-timeout 250ms, which is too short for its round trip of 280ms", 0, 1, 2)
+		lease = 0
+		c.Kill(2)
+		c.Restart(2)
+		time.Sleep(5 * time.Second)
+		wantCanLose(t, c, 1, "", 0, 1, 2)
+	})
+}
+
+func TestARestartOfTheLeaderCountsAsAnElectionAndRaisesNoWarning(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		wantCanLose(t, c, 1, "", 0, 1, 2)
+		old := c.Leader()
+		c.Kill(old)
+		time.Sleep(12 * time.Second)
+		c.Restart(old)
+		for range 10 {
+			wantCanLose(t, c, 1, "", 0, 1, 2)
+			time.Sleep(100 * time.Millisecond)
+		}
+		s, metrics := clusterStatus(t, c, 0), samples(c, 0)
+		if s.RecentElections != 1 || metrics["raft_recent_elections"] != 1 || metrics[`raft_peer_round_trip_seconds{peer="n2"}`] != 0.004 {
+			t.Errorf("the status has %d elections, and the metrics are %v", s.RecentElections, metrics)
+		}
+	})
+}

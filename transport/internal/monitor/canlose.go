@@ -1,0 +1,170 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/node"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	chosenLease      = 2 * time.Second        // what a node takes if no flag bounds it
+	longestRoundTrip = 700 * time.Millisecond // at which that lease holds
+)
+
+// quorum judges which voters could commit together.
+type quorum struct {
+	nodes    []*wirepb.NodeState
+	voters   int
+	expected uint64 // see expectedEntry
+	timingOf func(id string) node.Timing
+}
+
+// canLose is how many more voters may fail, whichever they are, before writes stop.
+func (q quorum) canLose() (spare int) {
+	able := slices.DeleteFunc(slices.Clone(q.nodes), func(n *wirepb.NodeState) bool { return !q.helps(n) })
+	works := make([][]bool, len(able))
+	for i, a := range able {
+		for _, b := range able {
+			works[i] = append(works[i], !blocked(a, b) && !blocked(b, a) && !q.tooFar(a, b) && !q.tooFar(b, a))
+		}
+	}
+	for survives(works, make([]bool, len(able)), 0, spare+1, q.voters/2+1) {
+		spare++
+	}
+	return spare
+}
+
+// survives tells whether some voter still reaches a majority after the loss of any more voters from index first on.
+func survives(works [][]bool, lost []bool, first, more, majority int) bool {
+	safeLeaders := 0 // which keep a majority whoever else is lost
+	for i, links := range works {
+		reached := 0
+		for j, ok := range links {
+			if ok && !lost[i] && !lost[j] {
+				reached++
+			}
+		}
+		if reached >= majority+more {
+			safeLeaders++
+		}
+	}
+	if safeLeaders > more || more == 0 || len(works) < majority+more {
+		return safeLeaders > more
+	}
+	for i := first; i+more <= len(works); i++ {
+		lost[i] = true
+		ok := survives(works, lost, i+1, more-1, majority)
+		if lost[i] = false; !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// helps tells whether a node could acknowledge the next write. Every node is unready for a moment after a start or an
+// election, which does not count against it.
+func (q quorum) helps(n *wirepb.NodeState) bool {
+	noted := func(prefix string) bool { return strings.HasPrefix(n.Note, prefix) }
+	return answeringVoter(n) && !q.lags(n) && !noted(receivingNote) &&
+		(n.Ready || noted(catchingUpNote) || noted("no leader") || noted("elected") || noted("not a member"))
+}
+
+func answeringVoter(n *wirepb.NodeState) bool {
+	return n.Suffrage == "voter" && n.Role != "unreachable"
+}
+
+func (q quorum) lags(n *wirepb.NodeState) bool { return n.LastLog+farBehind < q.expected }
+
+func roundTrip(from, to *wirepb.NodeState) *wirepb.RoundTrip {
+	for _, trip := range from.RoundTrips {
+		if trip.NodeId == to.Id {
+			return trip
+		}
+	}
+	return nil
+}
+
+// blocked ignores a node that has just started, because the failed pings may be older than its start.
+func blocked(from, to *wirepb.NodeState) bool {
+	return roundTrip(from, to).GetUnreachable() && to.UptimeMs > firstContactMs
+}
+
+// distance is the round trip between two nodes, or zero if neither has measured it.
+func distance(a, b *wirepb.NodeState) time.Duration {
+	there, back := roundTrip(a, b).GetMs(), roundTrip(b, a).GetMs()
+	return time.Duration(min(cmp.Or(there, back), cmp.Or(back, there)) * float64(time.Millisecond))
+}
+
+// leaseBound returns the flag that decides a node's lease, and its value. The flag is "" if the node chooses.
+func leaseBound(t node.Timing) (flag string, value time.Duration) {
+	switch {
+	case t.Lease > 0:
+		return "--leader-lease-timeout", t.Lease
+	case t.Heartbeat > 0 && t.Heartbeat < chosenLease:
+		return "--heartbeat-timeout", t.Heartbeat
+	case t.Election > 0 && t.Election < chosenLease:
+		return "--election-timeout", t.Election
+	}
+	return "", chosenLease
+}
+
+// tooFar tells whether a leader would lose its lease if it depended on that follower.
+func (q quorum) tooFar(leader, follower *wirepb.NodeState) bool {
+	if flag, lease := leaseBound(q.timingOf(leader.Id)); flag != "" {
+		return distance(leader, follower) > lease/2
+	}
+	return distance(leader, follower) > longestRoundTrip
+}
+
+// warnings gives the reasons for a low canLose that the nodes' own notes do not show.
+func (q quorum) warnings() (warnings []string) {
+	voters := slices.DeleteFunc(slices.Clone(q.nodes), func(n *wirepb.NodeState) bool {
+		return !answeringVoter(n) || strings.HasPrefix(n.Note, catchingUpNote) // what such a node receives holds up the pings
+	})
+	for _, n := range voters {
+		var cutOff []string
+		for _, from := range voters {
+			if blocked(from, n) {
+				cutOff = append(cutOff, from.Name)
+			}
+		}
+		if len(cutOff) > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s cannot reach the Raft port of node %s, %s: check the firewall and its --advertise",
+				strings.Join(cutOff, " and "), n.Name, n.RaftAddr))
+		}
+		if n.Ready && q.lags(n) {
+			warnings = append(warnings, fmt.Sprintf("node %s lacks %d log entries, so it cannot stand in for another voter: check its disk and its link",
+				n.Name, q.expected-n.LastLog))
+		}
+		farthest := slices.MaxFunc(voters, func(a, b *wirepb.NodeState) int { return cmp.Compare(distance(n, a), distance(n, b)) })
+		if q.tooFar(n, farthest) {
+			warnings = append(warnings, q.timeoutWarning(n, farthest))
+		}
+	}
+	return warnings
+}
+
+func (q quorum) timeoutWarning(n, far *wirepb.NodeState) string {
+	flag, value := leaseBound(q.timingOf(n.Id))
+	trip, next := distance(n, far), "restart it without that flag"
+	if trip > longestRoundTrip {
+		next = fmt.Sprintf("restart it with --leader-lease-timeout %v and no shorter timeout", (3*trip).Truncate(time.Second)+time.Second)
+	} else if len(n.RoundTrips) == 0 {
+		next = "upgrade it, and run it without that flag"
+	}
+	return fmt.Sprintf("node %s runs with %s %v, which is too short for its round trip of %v to node %s: %s",
+		n.Name, cmp.Or(flag, "--leader-lease-timeout"), value, trip.Round(time.Millisecond), far.Name, next)
+}
+
+// timingOf assumes this node's own flags for a member that has not yet told its own.
+func (s *Monitor) timingOf(id string) node.Timing {
+	if t, known := s.Links.Timing(id); known {
+		return t
+	}
+	return s.Timing
+}

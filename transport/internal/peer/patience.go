@@ -1,0 +1,61 @@
+package peer
+
+import (
+	"time"
+
+	"raftboard/node"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	nearPatience = time.Second
+	// farPatience covers a new connection at a round trip of 400 ms: four round trips, a lost SYN and a retransmission.
+	farPatience = 3500 * time.Millisecond
+)
+
+// greeting is what the last Hello of a member has shown.
+type greeting struct {
+	timing node.Timing
+	// despiteSilence is when it came, if the member's Raft port did not answer then, as while it receives a snapshot.
+	despiteSilence time.Time
+}
+
+func (p *Links) noteGreeting(id string, t *wirepb.Timing) {
+	if t == nil { // it only asked who answers here
+		return
+	}
+	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+	g := greeting{timing: node.Timing{Heartbeat: ms(t.HeartbeatMs), Election: ms(t.ElectionMs), Lease: ms(t.LeaseMs)}}
+	if p.roundTrips()[id] < 0 {
+		g.despiteSilence = time.Now()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.greetings[id] = g
+}
+
+// Timing returns the fixed timeouts of another member: those that it was given, or all three for an older release.
+func (p *Links) Timing(id string) (t node.Timing, known bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g, known := p.greetings[id]
+	return g.timing, known
+}
+
+// patience is how long a member has for an answer that takes no work. A far one gets more time, unless it seems dead.
+func (p *Links) patience(id string) time.Duration {
+	trip, measured := p.roundTrips()[id]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !measured || trip < 0 && time.Since(p.greetings[id].despiteSilence) < 2*renewEvery {
+		return farPatience
+	}
+	return min(nearPatience+8*max(trip, 0), farPatience)
+}
+
+func (e *Enlistment) roundTrips() map[string]time.Duration {
+	if n := e.member.Node.Load(); n != nil {
+		return n.RoundTrips()
+	}
+	return nil
+}
