@@ -1,0 +1,144 @@
+//go:build deploy
+
+package machines_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"raftboard/deploy/internal/machines"
+	"raftboard/internal/wan"
+)
+
+func deployInSixCommands(t *testing.T, n *machines.Network) {
+	t.Helper()
+	n.DeployWith(inAnotherTerminal("raftboard serve --init"), inAnotherTerminal("raftboard serve --join STRING"))
+	n.On("workstation").Eventually("raftboard status | grep 'healthy.*3/3 voters'")
+}
+
+type clusterStatus struct {
+	Term        int
+	Leader      struct{ Name string }
+	Leaderships []struct{ Time string }
+	CanLose     int `json:"can_lose"`
+}
+
+func statusFrom(t *testing.T, m *machines.Machine) (s clusterStatus) {
+	t.Helper()
+	out := m.Run("raftboard status -o json 2>/dev/null")
+	if err := json.Unmarshal([]byte(out), &s); err != nil || s.Leader.Name == "" {
+		t.Fatalf("the status names no leader (%v): %s", err, out)
+	}
+	return s
+}
+
+// wantNoElection writes now and then, so that the cluster is both idle and in use. Every write must succeed.
+func wantNoElection(t *testing.T, m *machines.Machine) {
+	t.Helper()
+	lasts, err := time.ParseDuration(cmp.Or(os.Getenv("STEADY"), "10s"))
+	if err != nil {
+		t.Fatalf("set STEADY to a time such as 10m: %v", err)
+	}
+	before := statusFrom(t, m)
+	for began := time.Now(); time.Since(began) < lasts; {
+		m.Run("sleep 2; raftboard append facts/beat 1")
+	}
+	if after := statusFrom(t, m); after.Term != before.Term {
+		t.Fatalf("the cluster held an election: it was %+v, and is %+v", before, after)
+	}
+}
+
+func TestAClusterAcrossRegionsKeepsItsLeaderWithDefaultSettings(t *testing.T) {
+	t.Parallel()
+	n := machines.New(t, "workstation", "n1", "n2", "n3")
+	far := n.Separate(wan.Regions, "n1", "n2", "n3")
+	deployInSixCommands(t, n)
+	if far.Carried() == 0 {
+		t.Fatal("the nodes bypassed the delayed links")
+	}
+	workstation := n.On("workstation")
+	wantNoElection(t, workstation)
+	if s := statusFrom(t, workstation); len(s.Leaderships) != 1 || s.CanLose != 1 {
+		t.Errorf("the founder should have led throughout, with a node to spare: %+v", s)
+	}
+
+	n.On("n1").Run("kill -KILL $(<pid)") // the two that remain are 280 ms apart
+	workstation.Run("raftboard append facts/beat 1 --timeout 1m")
+	wantNoElection(t, workstation)
+}
+
+// behindProxy leaves the machine worker only a link of 10 Mbit/s to the machine proxy, and starts tinyproxy there.
+func behindProxy(t *testing.T, n *machines.Network) *wan.Network {
+	t.Helper()
+	tinyproxy, err := exec.LookPath("tinyproxy")
+	if err != nil {
+		t.Fatalf("run this test with tools/deploy.sh, which fetches tinyproxy: %v", err)
+	}
+	n.On("proxy").WriteFile("tinyproxy.conf", "Port 3128\nTimeout 600\nLogLevel Connect\n")
+	n.On("proxy").Run(inAnotherTerminal(machines.Quote(tinyproxy) + " -d -c tinyproxy.conf"))
+	thin := n.Separate(wan.Uniform(wan.Shape{Delay: 15 * time.Millisecond, Rate: 10 * wan.Megabit}), "worker", "proxy")
+	worker := n.On("worker")
+	worker.Run("ip link delete eth0; export HTTPS_PROXY=http://proxy:3128")
+	worker.Eventually("curl --silent --insecure --fail https://n1:8972/ui/")
+	refuses(t, worker, "curl --noproxy '*' https://n1:8972/ui/", "(7)")
+	return thin
+}
+
+func TestAWorkerOnAThinLinkBehindAProxyOutlivesTheLeader(t *testing.T) {
+	t.Parallel()
+	const itemBytes = 400_000
+	items, err := strconv.Atoi(cmp.Or(os.Getenv("ITEMS"), "64"))
+	if err != nil {
+		t.Fatalf("set ITEMS to a number such as 200: %v", err)
+	}
+	n := machines.New(t, "workstation", "n1", "n2", "n3", "proxy", "worker")
+	deployInSixCommands(t, n)
+	workstation, worker := n.On("workstation"), n.On("worker")
+	workstation.Run(fmt.Sprintf("head -c %d /dev/urandom | base64 -w %d | raftboard post --from - --format lines --key 'claims/{@row}'",
+		items*itemBytes/4*3, itemBytes))
+	// The nodes move apart only once they have the items, because TCP carries less than 1 Mbit/s at 280 ms and 1 % loss.
+	for _, name := range []string{"n2", "n3"} {
+		workstation.Eventually(fmt.Sprintf("raftboard get claims/%d --consistency stale --endpoints %s:8970 >/dev/null", items, name))
+	}
+	n.Separate(wan.Regions, "n1", "n2", "n3")
+	thin := behindProxy(t, n)
+	worker.Paste("raftboard login STRING", workstation.Run("raftboard invite far-worker"))
+	leader := n.On(statusFrom(t, workstation).Leader.Name)
+
+	began, before := time.Now(), thin.Carried()
+	worker.Run(`touch started; (set +e; raftboard work 'claims/*' -j 32 --until-empty -- sh -c 'echo >>started; tr -d "\n" | wc -c'
+		echo "exit $?" >ended) &>>/var/lib/standins/journal &`)
+	worker.Eventually(fmt.Sprintf("[[ -s ended ]] || (($(wc -l <started) >= %d))", items/4))
+	leader.Run("kill -KILL $(<pid)")
+	worker.Run("test ! -e ended")
+	contains(t, worker.Eventually("grep exit ended"), "exit 0")
+
+	moved := float64(thin.Carried()-before) / float64(items*itemBytes)
+	t.Logf("%d items took %v, and the link carried %.3f times their size", items, time.Since(began).Round(time.Second), moved)
+	if moved < 1 || moved > 1.2 {
+		t.Error("the link should carry from 1 to 1.2 times the payload")
+	}
+	if started := strings.Count(worker.Run("cat started"), "\n"); started != items {
+		t.Errorf("the command ran %d times for %d items", started, items)
+	}
+	clean := 0
+	for line := range strings.Lines(workstation.Run("raftboard results 'claims/*' -o jsonl 2>/dev/null")) {
+		var item struct{ Result, Attempts int }
+		if err := json.Unmarshal([]byte(line), &item); err != nil {
+			t.Fatal(err)
+		}
+		if item.Result == itemBytes && item.Attempts == 1 { // a lost lease costs an attempt
+			clean++
+		}
+	}
+	if clean != items {
+		t.Errorf("%d of %d items got the right result in their first attempt", clean, items)
+	}
+}
