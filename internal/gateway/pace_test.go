@@ -52,3 +52,23 @@ func TestATransferTakesAnyTimeAboveTheLeastRate(t *testing.T) {
 		}
 	})
 }
+
+func TestAStreamOutlivesAnEventThatTakesLongToRead(t *testing.T) {
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		conn, err := c.Cluster.Dial(t.Context(), strings.TrimPrefix(c.URL(0), "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = conn.Close() }()
+		const events, size = 6, 500_000
+		for range events {
+			if status, body := exchange(t, c, 0, post(appendPath+"?text", strings.Repeat("x", size), "Host: localhost")); status != 200 {
+				t.Fatal(body)
+			}
+		}
+		_, _ = io.WriteString(conn, "GET /v1/boards/default/events?values&after_rev=0 HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
+		if n, err := io.CopyN(io.Discard, slowReader{conn, 20_000}, events*size); err != nil {
+			t.Errorf("the stream ended after %d bytes: %v", n, err)
+		}
+	})
+}

@@ -23,8 +23,8 @@ type leanGrants struct {
 
 // add takes the value out of a grant whose input repeats it.
 func (l *leanGrants) add(g lease.Grant, o jsonform.Object) jsonform.Object {
-	if len(l.handles) == 0 || g.Result.TtlMs < l.ttlMs {
-		l.ttlMs = g.Result.TtlMs
+	if len(l.handles) == 0 || g.Result.DurationMs < l.ttlMs {
+		l.ttlMs = g.Result.DurationMs
 	}
 	l.handles = append(l.handles, g.Handle.String())
 	l.bytes += len(g.Input) + len(g.Result.Value)

@@ -94,10 +94,11 @@ func (o *outlet) put(ctx context.Context, m *Sending) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	o.slow.Reset(max(limits.SlowAfter, transfer.Longest(o.last)))
+	before := o.last
 	if o.last = m.bytes.Len(); m.bytes == nil {
 		o.last = proto.Size(m.WatchResponse)
 	}
+	o.slow.Reset(max(limits.SlowAfter, transfer.Longest(max(before, o.last)))) // an HTTP stream writes this one before it returns
 	defer o.slow.Stop()
 	return o.send(m)
 }
