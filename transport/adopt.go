@@ -12,7 +12,7 @@ import (
 )
 
 const moveBoardsHint = "to move its boards, run `raftboard snapshot save FILE` while it runs as before, " +
-	"and `raftboard snapshot restore FILE` in a cluster on another --data-dir"
+	"and `raftboard snapshot restore FILE --new-cluster` in a cluster on another --data-dir"
 
 // adopt gives an authority to the cluster of `raftboard dev`. It refuses any other cluster that lacks one, because a new
 // authority would lock out the nodes and clients that it already has.

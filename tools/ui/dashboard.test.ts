@@ -75,7 +75,7 @@ test("the demo shows a failover, and ends on Ctrl-C", async (t) => {
   const term = await eventually(() => /^.*leads term (\d+)/s.exec(demoLog)?.[1] ?? assert.fail(demoLog));
   await follow(page, "Cluster");
   await see(page.locator("td[data-label=Term]"), term);
-  await see(page.locator("td[data-label='Round trips']"), /to n\d <?\d+ ms/);
+  await see(page.locator("td[data-label='Round trips']"), /to node-\d <?\d+ ms/);
   assert.ok(demo.kill("SIGINT"), demoLog);
   assert.deepEqual(await once(demo, "exit"), [0, null]);
 });
