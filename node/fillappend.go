@@ -1,23 +1,30 @@
 package node
 
-import "github.com/hashicorp/raft"
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // Raft bounds an append by its number of entries, which must be low because they may be large. A follower that gets so
-// few small entries in each round trip would never catch up over a long link. So the node fills the append up to a size.
+// few small entries in each round trip would never catch up over a long link. So the node fills the append up to a size,
+// which grows while the follower answers such appends quickly.
 const (
 	maxAppendBytes   = maxAppendEntries * maxBatchBytes
+	leastFilledBytes = 64 << 10
+	quickAppend      = time.Second
 	maxFilledEntries = 1024
 )
 
 // fillAppend adds the entries that follow to a full request. Raft takes the follower's next index from the same request.
-func (n *Node) fillAppend(req *raft.AppendEntriesRequest) {
+func (n *Node) fillAppend(req *raft.AppendEntriesRequest, upTo int) {
 	if !n.opened.Load() {
 		return
 	}
 	entries, size, last := req.Entries, appendBytes(req), n.raft.LastIndex()
 	for next := entries[len(entries)-1].Index + 1; next <= last && len(entries) < maxFilledEntries; next++ {
 		entry := new(raft.Log)
-		if size > maxAppendBytes-maxBatchBytes || n.cachedLog.GetLog(next, entry) != nil {
+		if size >= upTo || n.cachedLog.GetLog(next, entry) != nil {
 			break
 		}
 		entries, size = append(entries, entry), size+len(entry.Data)
@@ -34,7 +41,24 @@ func (g *guardedTransport) fillFor(id raft.ServerID, req *raft.AppendEntriesRequ
 		return
 	}
 	if c, _ := g.contact(id); c.term == req.Term && c.log > 0 {
-		g.fill(req)
+		g.fill(req, max(c.fillTo, leastFilledBytes))
+	}
+}
+
+// adaptFill is told how long a peer took for a request.
+func (g *guardedTransport) adaptFill(id raft.ServerID, req *raft.AppendEntriesRequest, took time.Duration) {
+	if len(req.Entries) < maxAppendEntries {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if c, known := g.peers[id]; known {
+		if size := appendBytes(req); took < quickAppend {
+			c.fillTo = min(max(c.fillTo, 2*size), maxAppendBytes-maxBatchBytes)
+		} else {
+			c.fillTo /= 2
+		}
+		g.peers[id] = c
 	}
 }
 

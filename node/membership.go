@@ -297,8 +297,15 @@ func (n *Node) hearsMajority() bool {
 // caughtUp tells whether a peer's log reaches this leader's.
 func (n *Node) caughtUp(id raft.ServerID) bool {
 	c, ok := n.transport.contact(id)
-	underWay := uint64(2 * n.transport.trips.to(id).Milliseconds()) // a busy leader writes up to two entries in a millisecond
-	return ok && n.alive(id) && c.lastLog+caughtUpEntries+underWay >= n.raft.LastIndex()
+	if !ok || !n.alive(id) {
+		return false
+	}
+	if c.lastLog+caughtUpEntries >= n.raft.LastIndex() {
+		return true
+	}
+	// A far peer always lacks what a busy leader has written within the last round trip.
+	var lacks raft.Log
+	return n.cachedLog.GetLog(c.lastLog+1, &lacks) == nil && time.Since(lacks.AppendedAt).Abs() < min(2*n.transport.trips.to(id), time.Second)
 }
 
 // mayLose refuses what would leave fewer live voters than a majority.

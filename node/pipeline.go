@@ -67,6 +67,7 @@ func (p *bufferedPipeline) run() {
 		select {
 		case answer := <-p.AppendPipeline.Consumer():
 			failed = cmp.Or(failed, answer.Error())
+			p.g.adaptFill(p.to, answer.Request(), time.Since(answer.Start()))
 			p.g.answered(p.to, p.numbers.take(answer.Request()), answer.Request(), answer.Response(), failed)
 			select {
 			case p.room <- struct{}{}:

@@ -71,7 +71,7 @@ type guardedTransport struct {
 	askAgain func(term uint64) bool
 	campaign atomic.Pointer[raft.RequestPreVoteRequest] // the newest
 	// fill, unless it is nil, adds entries to a request.
-	fill func(*raft.AppendEntriesRequest)
+	fill func(req *raft.AppendEntriesRequest, upTo int)
 	// intercept, unless it is nil, may answer a request in raft's place.
 	intercept func(*raft.RPC) (answered bool)
 	// rewrite, unless it is nil, returns the request that raft gets in place of a peer's.
@@ -98,6 +98,7 @@ type contact struct {
 	number  uint64 // and the highest number of that
 	log     uint64 // how far its log is the leader's of that term,
 	commit  uint64 // and how much of it the peer knows as committed
+	fillTo  int    // bytes: see fillAppend
 	telling bool   // an announcement is on its way
 	refuses bool   // it holds committed entries that this log lacks
 }
@@ -131,6 +132,7 @@ func (g *guardedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress
 		return errMuted
 	}
 	g.fillFor(id, req)
+	defer func(began time.Duration) { g.adaptFill(id, req, g.mono()-began) }(g.mono())
 	number := g.order.number() // before the request exists anywhere else
 	err := g.Transport.AppendEntries(id, to, req, resp)
 	for until := g.mono() + awaitPeerMost; err != nil && !isHeartbeat(req) && g.awaitPeer(id, until-g.mono()); {

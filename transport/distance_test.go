@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -120,6 +121,27 @@ func TestAFarFollowerCatchesUpInAFewRoundTrips(t *testing.T) {
 		c.Restart(far)
 		if c.WaitReady(far); time.Since(began) > 5*time.Second {
 			t.Errorf("1,000 entries took %v", time.Since(began))
+		}
+	})
+}
+
+func TestAJoinerOnAThinLinkCatchesUpBeforeItVotes(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		medianCall(t, 1, 1000, 0, writeTo(boardAt(t, c, c.Addrs()...), `"`+strings.Repeat("x", 1500)+`"`))
+		joiner, err := c.NewMember("far")
+		if err != nil {
+			t.Fatal(err)
+		}
+		linkNodes(c, 0, joiner.Index, clustertest.Shape{Delay: 50 * time.Millisecond, Rate: 40_000})
+		leader := c.Members[0].Server.Node()
+		before := leader.Status()
+		c.Restart(joiner.Index)
+		c.Eventually("it votes", func() bool { return len(leader.Status().Voters) == 2 })
+		has := joiner.Server.Node().Status().LastLog
+		if time.Sleep(10 * time.Second); has < 900 || newestTerm(c) != before.Term || !leader.IsLeader() {
+			t.Errorf("it became a voter with %d of %d entries, and the term went from %d to %d", has, before.LastLog, before.Term, newestTerm(c))
 		}
 	})
 }

@@ -115,7 +115,7 @@ func TestFarNodesEnrollAndKeepTheirIDsAlthoughConnectingIsSlow(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		far := clustertest.Shape{Delay: 200 * time.Millisecond}
 		e := foundEnrolled(t, 1, func(cfg *transport.Config) {
-			beforeDial(cfg, func(ctx context.Context, _ string) error { return concurrent.Sleep(ctx, 700*time.Millisecond) })
+			beforeDial(cfg, func(ctx context.Context, _ string) error { return concurrent.Sleep(ctx, time.Second) })
 		})
 		for i := range 3 {
 			linkNodes(e.Cluster, i, (i+1)%3, far)

@@ -20,7 +20,7 @@ type Cluster interface {
 	nemesis.Target
 }
 
-// ElectionTimeout is that of the clusters under test: the default of a node.
+// ElectionTimeout is about how long the clusters under test take to replace a silent leader.
 const ElectionTimeout = time.Second
 
 const (
