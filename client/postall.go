@@ -8,6 +8,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/partway"
 )
 
 // PostAllOptions are the options of PostAll. The zero value posts the list, or resumes it.
@@ -76,8 +78,9 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	if err := b.checkBacklog(ctx, list, id, opts); err != nil || opts.DryRun {
 		return total, err
 	}
-	err = b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error {
-		for offset := 0; offset < count; {
+	offset := 0
+	post := func(ctx context.Context, w writes) error {
+		for offset < count {
 			batch, err := list.batch(offset)
 			if err != nil {
 				return err
@@ -86,7 +89,7 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 			if !opts.Afresh {
 				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(count)}
 			}
-			res, sent, err := enqueueWhenRoom(ctx, loop, op, opts.WaitForRoom)
+			res, sent, err := enqueueWhenRoom(ctx, w, op, opts.WaitForRoom)
 			if refused, is := errors.AsType[*Error](err); is && refused.Result.FailedOp != nil {
 				return &ItemError{Index: list.order[offset+int(refused.Result.GetFailedOp())], Err: err}
 			}
@@ -107,14 +110,23 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 			offset += sent
 		}
 		return nil
-	})
+	}
+	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems { // a loop would triple the commits of a short list
+		ctx = WithIdempotencyKey(partway.Track(ctx), "")
+		if err := post(ctx, b.writes); CodeOf(err) != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
+			return total, ofAllSteps(ctx, err)
+		}
+	}
+	err = b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error { return post(ctx, loop.writes) })
 	return total, err
 }
 
 // checkBacklog looks up the prerequisites that are not in the list, runs the caller's check, and measures the room.
 // Items that were posted before are exempt, because their prerequisites may have been purged.
 func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) error {
+	early := concurrent.Start(func() map[string]bool { return b.findFirstPrerequisites(ctx, list) })
 	board, _, err := b.Describe(ctx, ReadOptions{})
+	found := early()
 	if err != nil {
 		return err
 	}
@@ -125,7 +137,6 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		}
 	}
 	unsent := list.order[min(sent, len(list.order)):]
-	found := map[string]bool{}
 	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
 	for _, i := range unsent {
 		key := list.keys.Key(i)
@@ -175,6 +186,25 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 	return cmp.Or(err, fit.refusal(b.name))
 }
 
+// prerequisitesAtOnce is how many prerequisites are looked up side by side.
+const prerequisitesAtOnce = 64
+
+// findFirstPrerequisites saves a far client a round trip for each prerequisite that is on the board.
+// checkBacklog asks again for the others, and reports any failure.
+func (b *Board) findFirstPrerequisites(ctx context.Context, list *backlog) map[string]bool {
+	lookups, found := map[string]func() bool{}, map[string]bool{}
+	for i := 0; i < list.needed.Len() && len(lookups) < prerequisitesAtOnce && b.c.node == nil; i++ {
+		key := list.needed.Key(i)
+		if _, listed := list.keys.Find(key); !listed {
+			lookups[key] = concurrent.Start(func() bool { has, _ := b.hasItem(ctx, key); return has })
+		}
+	}
+	for key, has := range lookups {
+		found[key] = has()
+	}
+	return found
+}
+
 func refuseUnknown(index int, key, prerequisite string, after bool) error {
 	r, verb := &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Hint: "correct the name, or post that item first"}, "needs"
 	if after {
@@ -194,15 +224,15 @@ func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {
 
 // enqueueWhenRoom repeats an Enqueue for as long as wait while the board is full, and returns how
 // many items it sent. Each try halves the batch, because the whole of it may never fit.
-func enqueueWhenRoom(ctx context.Context, loop *Loop, op *boardpb.Enqueue, wait time.Duration) (*boardpb.Result, int, error) {
+func enqueueWhenRoom(ctx context.Context, w writes, op *boardpb.Enqueue, wait time.Duration) (*boardpb.Result, int, error) {
 	deadline := time.Now().Add(wait)
 	for try := 0; ; try++ {
-		res, err := requireOK(loop.Enqueue(ctx, op))
+		res, err := requireOK(w.Enqueue(ctx, op))
 		left := time.Until(deadline)
 		if !errors.Is(err, ErrLimitBoardBytes) || left <= 0 && len(op.Items) == 1 {
 			return res, len(op.Items), err
 		}
-		if err := loop.c.rest(ctx, min(left, backoff(try, 10*time.Millisecond, 5*time.Second))); err != nil {
+		if err := w.c.rest(ctx, min(left, backoff(try, 10*time.Millisecond, 5*time.Second))); err != nil {
 			return nil, 0, err
 		}
 		op = &boardpb.Enqueue{Items: op.Items[:(len(op.Items)+1)/2], SkipExisting: op.SkipExisting, Backlog: op.Backlog}

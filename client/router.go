@@ -21,6 +21,7 @@ type router struct {
 	home    int // index of the endpoint used while no leader is known
 	list    membership
 	closed  bool
+	settled bool          // calls no longer go through the first node; see forwardsMeanwhile
 	asked   int           // index of the last witness
 	elected chan struct{} // closed, and replaced, when a leader follows the known one
 }
@@ -95,6 +96,9 @@ func (r *router) pickUntilElection(want place) (ep *endpoint, healthy bool, elec
 func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 	now := time.Now()
 	if l := r.leader; want != anywhere && l != nil && !l.outOfReach() && (want == atSuccessor || !now.Before(l.health.until)) {
+		if want == atLeader && r.forwardsMeanwhile(l) {
+			return r.all[r.home], true
+		}
 		return l, true
 	}
 	for i := range r.all {
@@ -109,6 +113,18 @@ func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 		}
 	}
 	return ep, false // a configured endpoint is never out of reach
+}
+
+// forwardsMeanwhile starts a new client's connection to the leader, and tells whether the follower that has
+// answered so far can take calls until it stands. A short command then waits for one handshake only.
+// Called with r.mu held.
+func (r *router) forwardsMeanwhile(leader *endpoint) bool {
+	home := r.all[r.home]
+	r.settled = r.settled || home == leader || home.health.failures > 0 || home.health.ledIn > 0 || !home.connected() || leader.connected()
+	if !r.settled {
+		leader.conn.Connect()
+	}
+	return !r.settled
 }
 
 // answered notes a good sign from an endpoint and what its answer said of the leader.
@@ -156,6 +172,7 @@ func (r *router) failed(ep *endpoint, kind failureKind, cause error, leader *wir
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.settled = r.settled || r.leader != nil
 	h := &ep.health
 	h.until = time.Now().Add(backoff(h.failures, first, most))
 	h.failures++

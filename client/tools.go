@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/modeltext"
 	"raftboard/internal/tooldef"
 	wirepb "raftboard/transport/pb"
@@ -210,11 +211,24 @@ func bbList(ctx context.Context, box toolbox, in listInput) (*Observation, error
 
 func bbRead(ctx context.Context, box toolbox, in readInput) (*Observation, error) {
 	var answer *wirepb.ContentAnswer
-	aboutItem := sync.OnceValue(func() string { return box.aboutItem(ctx, in.Key, answer.Version) })
+	var shown Read
+	plainKey := !strings.ContainsAny(in.Key, "@:")
+	item := func() itemRecord { return box.item(ctx, in.Key) }
+	if plainKey && in.FromLine <= 1 && in.FromByte == 0 && box.b.c.node == nil { // inside a node there is no round trip to save
+		item = concurrent.Start(item)
+		defer item()
+	}
+	aboutItem := sync.OnceValue(func() string {
+		record := item()
+		if record.err == nil && record.rev < shown.Rev { // it may not know of the version that is shown
+			record = box.item(ctx, in.Key)
+		}
+		return box.aboutItem(ctx, in.Key, record.lease, answer.Version)
+	})
 	text, err := modeltext.Fit(min(cmp.Or(in.LimitBytes, readBytes), modeltext.MaxAnswer), 1, func(limit int) (_ string, err error) {
-		answer, _, err = box.b.Content(ctx, &wirepb.ContentQuery{Key: in.Key, FromLine: in.FromLine, ToLine: in.ToLine,
+		answer, shown, err = box.b.Content(ctx, &wirepb.ContentQuery{Key: in.Key, FromLine: in.FromLine, ToLine: in.ToLine,
 			FromByte: in.FromByte, ToByte: in.ToByte, LimitBytes: uint32(limit), Nonce: randomHex(8), Itemized: true}, box.reading())
-		if answer.GetExists() && answer.From == 0 && !strings.ContainsAny(in.Key, "@:") {
+		if answer.GetExists() && answer.From == 0 && plainKey {
 			return answer.Text + aboutItem(), nil
 		}
 		return answer.GetText(), err
@@ -230,15 +244,28 @@ func bbRead(ctx context.Context, box toolbox, in readInput) (*Observation, error
 	return seen, nil
 }
 
-// aboutItem tells what the newest version of an item hides: its task, once a result or a draft has replaced that,
-// and where its result is. It is "" for any other key, for which the board refuses the question.
-func (t toolbox) aboutItem(ctx context.Context, key string, shown uint64) (text string) {
-	page, _, _ := t.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE,
+// itemRecord is what the board knew of an item at a rev.
+type itemRecord struct {
+	lease *boardpb.Lease // nil: the key is no item
+	rev   uint64
+	err   error // the board refuses the question outside the namespaces of items
+}
+
+func (t toolbox) item(ctx context.Context, key string) itemRecord {
+	page, at, err := t.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE,
 		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_PARKED}}, ReadOptions{})
 	if len(page.GetLeases()) == 0 {
+		return itemRecord{rev: at.Rev, err: err}
+	}
+	return itemRecord{lease: page.Leases[0].Lease, rev: at.Rev}
+}
+
+// aboutItem tells what the newest version of an item hides: its task, once a result or a draft has replaced that,
+// and where its result is. It is "" for any other key.
+func (t toolbox) aboutItem(ctx context.Context, key string, l *boardpb.Lease, shown uint64) (text string) {
+	if l == nil {
 		return ""
 	}
-	l := page.Leases[0].Lease
 	if l.State == boardpb.LeaseState_LEASE_STATE_DONE {
 		text = fmt.Sprintf("\nThis item is done by %s, result: %s.", l.Owner, cmp.Or(l.ResultRef, "none"))
 		if len(l.Previous) > 0 && l.Previous[0].InputRef != "" {

@@ -6,6 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/inprocess"
 	wirepb "raftboard/transport/pb"
 )
@@ -83,11 +84,17 @@ func (c *claim) confirm(ctx context.Context, res *boardpb.Result) (holder string
 
 // renew sends a heartbeat for each lease of res, and writes the new expiry into res.
 func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) error {
-	for _, one := range perKey(res) {
-		now, err := c.send(ctx, loop, "", heartbeat(one.Key, one.Generation, nil))
-		if err != nil {
-			return err
-		}
+	leases := perKey(res)
+	answers := make([]*boardpb.Result, len(leases))
+	// One after another, the heartbeats of a far caller would take longer than confirmWithin.
+	if err := concurrent.Each(len(leases), heartbeatsAtOnce, func(i int) (err error) {
+		answers[i], err = send(inprocess.Patient(ctx), c.board, loop, "", heartbeat(leases[i].Key, leases[i].Generation, nil))
+		return err
+	}); err != nil {
+		return err
+	}
+	for i, one := range leases {
+		now := answers[i]
 		one.ExpiresTMs, one.ExpiresInMs = now.ExpiresTMs, now.ExpiresInMs
 		res.TMs, res.WallMs, res.Ended = now.TMs, now.WallMs, append(res.Ended, now.Ended...)
 	}

@@ -53,6 +53,15 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	s := &session{endCalls: endCalls, endWaits: endWaits, credentialNote: b.CredentialNote}
 	s.keeper = newKeeper(&s.agent, b.Agent != "" || b.Item != nil)
 
+	onState := b.Client.OnState
+	b.Client.OnState = func(state client.State) {
+		if state.Kind == client.StateConnected {
+			s.reached.Store(true)
+		}
+		if onState != nil {
+			onState(state)
+		}
+	}
 	b.Client.OnEnded = s.keeper.ended
 	b.Client.NoLeader = cmp.Or(b.Client.Timeout, client.DefaultConfig().Timeout) // a refusal costs a model more than a slow election
 	c, err := client.Dial(b.Client)

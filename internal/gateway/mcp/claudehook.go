@@ -14,8 +14,9 @@ import (
 // credentials, loop and news. No list shows it, so no model can call it.
 const hookTool = "claude_code_hook"
 
-// noticeWithin bounds how long a cluster that does not answer delays each turn of the agent.
-const noticeWithin = 3 * time.Second
+// noticeWithin ends before Claude Code gives up on the hook, which would lose a notice. A cluster that does not
+// answer at all is left sooner.
+const noticeWithin = 9 * time.Second
 
 func serveHook(answer func(context.Context, toolset.HookEvent) jsonform.Object) sdk.Middleware {
 	return func(next sdk.MethodHandler) sdk.MethodHandler {

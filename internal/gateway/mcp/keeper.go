@@ -263,7 +263,7 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 		return err
 	}
 	var releases errgroup.Group
-	releases.SetLimit(64)
+	releases.SetLimit(256) // so that a far bridge empties a full loop within giveBackWithin
 	for _, l := range status.Leases {
 		if k.shared && held[l.Key].Generation != l.Generation || l.LockFor != "" { // such a lock ends with its item
 			continue

@@ -16,6 +16,7 @@ import (
 )
 
 // describeWithin keeps a dead cluster from using up the ten seconds in which a host wants the tools listed.
+// A bridge that has reached a node by then waits as long again, because the nodes may be far away.
 const describeWithin = 2 * time.Second
 
 // A session is the caller behind a request. The context carries it, so that all callers share one server.
@@ -25,7 +26,8 @@ type session struct {
 	endWaits context.Context // nil: waits end with the other calls
 	keeper   *keeper         // nil at a node
 
-	credentialNote string // see Bridge
+	credentialNote string      // see Bridge
+	reached        atomic.Bool // the bridge has had a connection to a node
 
 	guided   *guided // nil in a bridge, which has hadGuide instead
 	guideID  guideID
@@ -82,8 +84,13 @@ func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name strin
 // settings returns nil if the board cannot be read. The agent then gets every tool and general
 // instructions, and its first call says what is wrong.
 func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
-	ctx, cancel := context.WithTimeout(ctx, describeWithin)
+	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
 	defer cancel()
+	defer time.AfterFunc(describeWithin, func() {
+		if !s.reached.Load() {
+			cancel()
+		}
+	}).Stop()
 	answer, _, _ := s.agent.Client.BoardOf(s.agent.Board, "").Describe(ctx, client.ReadOptions{})
 	return answer.GetHead().GetSettings()
 }

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/lease"
 )
 
@@ -44,12 +45,35 @@ func (a *Agent) board() *client.Board {
 
 func (a *Agent) hasLoop() bool { return a.Loop != "" || a.Agent != "" }
 
+// atOnce is how many independent calls a tool makes at a time. Inside a node they would only compete for the caller's rate limit.
+func (a *Agent) atOnce() int {
+	if a.Keeper == nil {
+		return 1
+	}
+	return 64
+}
+
+// all makes independent calls, and returns the error of the first in the list that failed.
+func (a *Agent) all(calls ...func() error) error {
+	return concurrent.Each(len(calls), a.atOnce(), func(i int) error { return calls[i]() })
+}
+
 func (a *Agent) principal(ctx context.Context) (string, error) {
 	if a.Principal != "" {
 		return a.Principal, nil
 	}
 	actor, err := a.Client.Cluster().WhoAmI(ctx)
 	return cmp.Or(actor.GetActingFor(), actor.GetPrincipal()), err
+}
+
+// startPrincipal asks for the principal beside other calls.
+func (a *Agent) startPrincipal(ctx context.Context) func() (string, error) {
+	var name string
+	wait := concurrent.Start(func() (err error) { name, err = a.principal(ctx); return err })
+	return func() (string, error) {
+		err := wait()
+		return name, err
+	}
 }
 
 func (a *Agent) settings(ctx context.Context) (*boardpb.BoardSettings, error) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/modeltext"
 )
@@ -50,7 +51,7 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 			return nil, err
 		}
 	}
-	grants, res, err := a.Loops.Claim(ctx, a.Caller, req)
+	grants, res, err := a.take(ctx, req)
 	// The cluster is below feature level 3, or was when the first try arrived. Then only bb_finish keeps the limit.
 	if req.MaxAttempts > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
 		req.MaxAttempts = 0
@@ -60,6 +61,18 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 		return nil, err
 	}
 	return describeGrants(a, grants)
+}
+
+// take lets a bridge ask without a wait first, because a grant to a waiting claim takes two more commits to confirm.
+func (a *Agent) take(ctx context.Context, req lease.Request) ([]lease.Grant, *boardpb.Result, error) {
+	if a.Keeper != nil && req.Next != "" && req.WaitMs > 0 {
+		now := req
+		now.WaitMs = 0
+		if grants, res, err := a.Loops.Claim(ctx, a.Caller, now); err != nil || len(grants) > 0 {
+			return grants, res, err
+		}
+	}
+	return a.Loops.Claim(ctx, a.Caller, req)
 }
 
 func describeGrants(a *Agent, grants []lease.Grant) (*client.Observation, error) {

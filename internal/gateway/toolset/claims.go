@@ -38,46 +38,45 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	if len(in.Keys) > 0 || in.Wait > 0 {
 		return showOutcomes(ctx, a, in)
 	}
-	b, overview := a.board(), in.Status == "" && in.After == ""
-	queue, _, err := b.Queue(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{})
-	if in.Pattern == "" && limitedToKeys(err) {
-		return nil, badInput("you cannot read all of this board, so pattern must name the items that you work on")
+	b, statuses := a.board(), strings.Fields(cmp.Or(in.Status, "held ready"))
+	var queue *wirepb.QueueAnswer
+	var own, team, after lines
+	pages, hasMore := make([][]*wirepb.LeaseRow, len(statuses)), make([]bool, len(statuses))
+	me := a.startPrincipal(ctx)
+	reads := []func() error{func() (err error) {
+		if queue, _, err = b.Queue(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{}); in.Pattern == "" && limitedToKeys(err) {
+			return badInput("you cannot read all of this board, so pattern must name the items that you work on")
+		}
+		return err
+	}}
+	for i, status := range statuses {
+		page := claimsInput{Pattern: in.Pattern, Status: status, After: in.After}
+		reads = append(reads, func() (err error) {
+			if pages[i], hasMore[i], err = itemsOf(ctx, b, page, ""); err == nil && status == "held" && len(pages[i]) > 0 {
+				own, err = a.ownLeases(ctx, b, page, me, pages[i], hasMore[i])
+			}
+			return err
+		})
 	}
-	if err != nil {
+	if in.Status == "" && in.After == "" {
+		reads = append(reads, func() (err error) { team, err = a.describeTeam(ctx, me); return err })
+	}
+	if err := a.all(reads...); err != nil {
 		return nil, err
 	}
-	var after lines
-	out, items := lines{describeCounts(queue)}, describeRules(queue.GetRules())
-	for _, in.Status = range strings.Fields(cmp.Or(in.Status, "held ready")) {
-		rows, more, err := itemsOf(ctx, b, in, "")
-		if err != nil {
-			return nil, err
-		}
+	out, items := append(lines{describeCounts(queue)}, own...), describeRules(queue.GetRules())
+	for i, rows := range pages {
 		for _, row := range rows {
 			items.add("%s", describeItem(row, row.Status == boardpb.ItemStatus_ITEM_STATUS_HELD && a.keeps(ctx, row.Lease.Loop)))
 		}
-		if more {
-			after.add("For more, call bb_claims with %sstatus %s and after %s", repeated("pattern %s", in.Pattern), in.Status, rows[len(rows)-1].Lease.Key)
-		}
-		if in.Status == "held" && len(rows) > 0 {
-			own, err := a.ownLeases(ctx, b, in)
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, own...)
+		if hasMore[i] {
+			after.add("For more, call bb_claims with %sstatus %s and after %s", repeated("pattern %s", in.Pattern), statuses[i], rows[len(rows)-1].Lease.Key)
 		}
 	}
 	if len(items) > 0 {
 		out.add("%s", modeltext.Fence(items.String()))
 	}
-	if overview {
-		team, err := a.describeTeam(ctx)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, team...)
-	}
-	return ok("%s", append(out, after...))
+	return ok("%s", slices.Concat(out, team, after))
 }
 
 // limitedToKeys recognizes the one refusal that a narrower pattern avoids. A credential for other boards has the same code and field.
@@ -158,13 +157,17 @@ func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string
 }
 
 // ownLeases lists the agent's handles, however many items others hold. It leaves out those of other
-// sessions under the same principal, which the model would take for its own work.
-func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput) (out lines, err error) {
-	me, err := a.principal(ctx)
+// sessions under the same principal, which the model would take for its own work. held is the first page of everybody's items.
+func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, principal func() (string, error),
+	held []*wirepb.LeaseRow, more bool) (out lines, err error) {
+	me, err := principal()
 	if err != nil {
 		return nil, err
 	}
-	rows, _, err := itemsOf(ctx, b, in, me)
+	rows := slices.DeleteFunc(slices.Clone(held), func(row *wirepb.LeaseRow) bool { return row.Lease.Owner != me })
+	if more {
+		rows, _, err = itemsOf(ctx, b, in, me)
+	}
 	loop := a.Loop
 	if len(rows) > 0 && err == nil && loop == "" && a.Agent != "" {
 		// A remembered loop may have ended, and only a write would show that.

@@ -68,16 +68,21 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	if e.subagent || !slices.Contains([]string{"UserPromptSubmit", "PostToolBatch", "PostToolUse"}, e.Name) {
 		return jsonform.Object{}, nil
 	}
+	early, stopEarly := a.startNews(ctx, false)
+	defer stopEarly()
+	limited, next, stop := stepByStep(ctx)
+	defer stop()
 	var notice string
-	err := a.inLoop(ctx, func(loop *client.Loop) (err error) {
-		notice, err = loop.Notice(ctx)
+	err := a.inLoop(limited, func(loop *client.Loop) (err error) {
+		next()
+		notice, err = loop.Notice(limited)
 		return err
 	})
 	// The board may have no files, and the credential may reach only keys, or only read.
 	if err != nil && !errors.Is(err, client.ErrWrongMode) && !errors.Is(err, client.ErrForbidden) {
 		return nil, err
 	}
-	text := strings.TrimSpace(notice + "\n" + a.News(ctx))
+	text := strings.TrimSpace(notice + "\n" + a.news(ctx, early))
 	if text == "" {
 		return jsonform.Object{}, nil
 	}

@@ -141,10 +141,11 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 // partialKey returns a key of the agent's own for partial work on an item, such as
 // results/ann/claims/a. On a board without a place for that, it returns the item's key.
 func (a *Agent) partialKey(ctx context.Context, item string) (string, error) {
+	principal := a.startPrincipal(ctx)
 	settings, err := a.settings(ctx)
 	for _, ns := range settings.GetNamespaces() {
 		if prefix, fits := strings.CutSuffix(ns.Pattern, "*/**"); fits && ns.Mode == boardpb.Mode_MODE_OWNED && !strings.Contains(prefix, "*") {
-			me, err := a.principal(ctx)
+			me, err := principal()
 			return prefix + me + "/" + item, err
 		}
 	}

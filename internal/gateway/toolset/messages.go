@@ -55,16 +55,22 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 		in.Text = a.withItem(in.Text)
 	}
 	var res *boardpb.Result
-	err := a.write(ctx, func(ctx context.Context, w writer) (err error) {
-		res, err = w.Send(ctx, client.Letter{To: in.To, Text: in.Text, ReplyTo: uint64(max(in.ReplyTo, 0))})
-		return err
+	var absent []string
+	err := a.write(ctx, func(keyed context.Context, w writer) error {
+		return a.all(func() (err error) {
+			res, err = w.Send(keyed, client.Letter{To: in.To, Text: in.Text, ReplyTo: uint64(max(in.ReplyTo, 0))})
+			return err
+		}, func() error {
+			absent = a.absent(ctx, in.To)
+			return nil
+		})
 	})
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
 	}
 	seen := &client.Observation{Outcome: "ok", Ref: res.Key, Version: res.Version}
 	out := lines{fmt.Sprintf("sent message %d", res.Version)}
-	if absent := a.absent(ctx, in.To); len(absent) > 0 {
+	if len(absent) > 0 {
 		out.add("Nobody called %s is here now, so the message waits in that inbox. To see who is here, call bb_claims.", strings.Join(absent, " or "))
 	}
 	if in.Wait > 0 {

@@ -14,8 +14,16 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// newsWithin is the longest that the news delays an answer. What it misses comes with the next one.
-const newsWithin = 2 * time.Second
+// stepWithin is the longest that one call for news or a notice delays an answer. What it misses comes with the next one.
+const stepWithin = 3 * time.Second
+
+// stepByStep returns a context that ends once stepWithin has passed without a call of next. A limit on all
+// steps together would cut off a cluster that is only far away.
+func stepByStep(ctx context.Context) (_ context.Context, next, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(stepWithin, cancel)
+	return ctx, func() { timer.Reset(stepWithin) }, func() { timer.Stop(); cancel() }
+}
 
 // WithNews runs a model's call of a tool, and ends the answer with the line of news. If the call waits, fresh news
 // ends the wait. Every face that hands answers to a model wraps its calls in this.
@@ -25,6 +33,8 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	if endsOnNews(name, input) {
 		callCtx, stop = a.interruptOnNews(ctx)
 	}
+	early, stopEarly := a.startNewsFor(ctx, name, input)
+	defer stopEarly()
 	seen, err := call(callCtx)
 	stop()
 	if err != nil || ctx.Err() != nil { // no model reads this answer
@@ -37,7 +47,10 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	if rest, is := strings.CutPrefix(seen.Text, "timeout: "); is && newsCame(callCtx) {
 		seen.Text = "timeout: news ended the wait early; " + rest
 	}
-	if line := a.News(ctx); line != "" {
+	if seen.Outcome != "ok" || newsCame(callCtx) { // the cause may be newer than the early read
+		early = noEarlyNews
+	}
+	if line := a.news(ctx, early); line != "" {
 		seen.Text += "\n" + line
 	}
 	return seen, nil
@@ -52,34 +65,39 @@ func endsOnNews(name string, input []byte) bool {
 	return false
 }
 
-// News returns one line that tells the agent what it should hear of, or "". Apart from unread messages, it tells each
+// news returns one line that tells the agent what it should hear of, or "". Apart from unread messages, it tells each
 // piece once. The line holds counts, keys and names, and no text of another agent, so it needs no fence.
 // If the board cannot be read, the news waits for the next call.
-func (a *Agent) News(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(client.WithIdempotencyKey(ctx, ""), newsWithin)
-	defer cancel()
-	answer := a.takeNews(ctx)
+func (a *Agent) news(ctx context.Context, early earlyNews) string {
+	ctx, next, stop := stepByStep(client.WithIdempotencyKey(ctx, ""))
+	defer stop()
+	answer := a.takeNews(ctx, early(ctx), next)
+	next()
 	if a.Item != nil && answer != nil { // it can claim no other item, and the worker starts a new agent for those
 		answer.SentBack = nil
 	}
 	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
 }
 
-// takeNews reads the news and moves the positions behind it. It returns nil if the read fails.
-func (a *Agent) takeNews(ctx context.Context) *wirepb.NewsAnswer {
-	for {
-		b, opts := a.board(), a.newsOptions(ctx)
-		answer, at, err := b.News(ctx, opts)
-		if err != nil {
-			return nil
+// takeNews reads the news unless it is given a read, and moves the positions behind it. It returns nil if the read fails.
+func (a *Agent) takeNews(ctx context.Context, read *newsRead, nextStep func()) *wirepb.NewsAnswer {
+	for ; ; read = nil {
+		if read == nil {
+			opts := a.newsOptions(ctx)
+			nextStep()
+			if read = a.readNews(ctx, opts); read == nil {
+				return nil
+			}
 		}
-		if a.Listener != nil && !a.Listener.advance(opts.AfterRev, answer, at, b.Incarnation()) {
+		nextStep()
+		answer := read.answer
+		if a.Listener != nil && !a.Listener.advance(read.opts.AfterRev, answer, read.at, read.board.Incarnation()) {
 			continue
 		}
 		if !answer.Fresh {
 			return answer
 		}
-		switch _, err := b.MarkRead(ctx, 0, at.Rev); {
+		switch _, err := read.board.MarkRead(ctx, 0, read.at.Rev); {
 		case a.Listener != nil: // it has moved all the same
 		case errors.Is(err, client.ErrNotActive):
 			return nil

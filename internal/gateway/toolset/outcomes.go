@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"raftboard/client"
@@ -47,7 +48,7 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if in.Wait > 0 {
 		waiting, cancel := context.WithTimeout(waiting, in.Wait.wait())
 		defer cancel()
-		if err := awaitEnd(waiting, b, awaited, in.Status == "held"); err != nil && waiting.Err() == nil {
+		if err := a.awaitEnd(waiting, b, awaited, in.Status == "held"); err != nil && waiting.Err() == nil {
 			return nil, err
 		}
 	}
@@ -59,7 +60,7 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if err != nil {
 		return nil, err
 	}
-	running, err := stillRunning(ctx, b, awaited, in.Status == "held")
+	running, err := a.stillRunning(ctx, b, awaited, in.Status == "held")
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 }
 
 // awaitEnd returns when none of the keys or patterns has an item that can still end by itself, or with orHeld when one is held.
-func awaitEnd(ctx context.Context, b *client.Board, awaited []string, orHeld bool) error {
+func (a *Agent) awaitEnd(ctx context.Context, b *client.Board, awaited []string, orHeld bool) error {
 	// Any item may be a prerequisite whose end leaves an awaited one stuck.
 	opts := client.WatchOptions{Patterns: []string{"**"}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK,
 		boardpb.Kind_KIND_CANCEL, boardpb.Kind_KIND_EDIT, boardpb.Kind_KIND_DELETE}}
@@ -103,7 +104,7 @@ func awaitEnd(ctx context.Context, b *client.Board, awaited []string, orHeld boo
 		}
 	}()
 	for {
-		if awaited, err = stillRunning(ctx, b, awaited, orHeld); err != nil || len(awaited) == 0 {
+		if awaited, err = a.stillRunning(ctx, b, awaited, orHeld); err != nil || len(awaited) == 0 {
 			return err
 		}
 		pause(ctx, recountEvery)
@@ -118,9 +119,18 @@ func awaitEnd(ctx context.Context, b *client.Board, awaited []string, orHeld boo
 // stillRunning returns the keys or patterns from the first one on that has an item which can still end by itself.
 // It disregards that a queue is open, because the agent that waits is usually the one that would post more.
 // With orHeld it returns none as soon as an item is held.
-func stillRunning(ctx context.Context, b *client.Board, awaited []string, orHeld bool) (running []string, _ error) {
-	for i, pattern := range awaited {
-		queue, _, err := b.Queue(inprocess.Patient(ctx), pattern, client.ReadOptions{})
+func (a *Agent) stillRunning(ctx context.Context, b *client.Board, awaited []string, orHeld bool) (running []string, _ error) {
+	queues, failures := make([]*wirepb.QueueAnswer, len(awaited)), make([]error, len(awaited))
+	for i, read := 0, 0; i < len(awaited); i++ {
+		if i == read { // the first is read alone, because during a wait it is usually still running
+			read = min(i*a.atOnce()+1, i+a.atOnce(), len(awaited))
+			var reads sync.WaitGroup
+			for n := i; n < read; n++ {
+				reads.Go(func() { queues[n], _, failures[n] = b.Queue(inprocess.Patient(ctx), awaited[n], client.ReadOptions{}) })
+			}
+			reads.Wait()
+		}
+		queue, err := queues[i], failures[i]
 		if err != nil || orHeld && queue.Counts.GetHeld() > 0 {
 			return nil, err
 		}

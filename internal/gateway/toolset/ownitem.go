@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/modeltext"
 )
@@ -23,6 +24,7 @@ func (a *Agent) nextStep() string {
 // ownItem answers bb_claim for an agent with an Item. It only reads, because a claim could be granted anew after the lease has ended.
 func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation, error) {
 	h := *a.Item
+	principal := a.startPrincipal(ctx)
 	row, err := a.item(ctx, h.Key)
 	if err != nil && !errors.Is(err, client.ErrNotFound) {
 		return nil, err
@@ -31,7 +33,7 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 	if record.GetState() != boardpb.LeaseState_LEASE_STATE_HELD || record.Generation != h.Generation || record.Loop != h.Loop {
 		return itemIsOver(h, record), nil
 	}
-	if me, err := a.principal(ctx); err != nil {
+	if me, err := principal(); err != nil {
 		return nil, err
 	} else if me != record.Owner {
 		return foreignItem(h, "belongs to "+record.Owner+", and you are "+me), nil
@@ -63,12 +65,16 @@ func grantOf(ctx context.Context, a *Agent, record *boardpb.Lease) (lease.Grant,
 	if record.PostedVersion < r.Version {
 		r.PostedVersion = record.PostedVersion
 	}
-	for _, key := range record.Needs[:min(len(record.Needs), pageRows)] {
-		need, err := a.item(ctx, key)
-		if err != nil && !errors.Is(err, client.ErrForbidden) { // a token may reach the item, but not what it needs
-			return lease.Grant{}, err
+	r.Needs = make([]*boardpb.Need, min(len(record.Needs), pageRows))
+	if err := concurrent.Each(len(r.Needs), a.atOnce(), func(i int) error {
+		need, err := a.item(ctx, record.Needs[i])
+		r.Needs[i] = &boardpb.Need{Key: record.Needs[i], ResultRef: need.GetLease().GetResultRef()}
+		if errors.Is(err, client.ErrForbidden) { // a token may reach the item, but not what it needs
+			return nil
 		}
-		r.Needs = append(r.Needs, &boardpb.Need{Key: key, ResultRef: need.GetLease().GetResultRef()})
+		return err
+	}); err != nil {
+		return lease.Grant{}, err
 	}
 	g := lease.Grant{Handle: h, Result: r, Attempt: attemptOf(record)}
 	g.Input, err = b.InputOf(ctx, r)

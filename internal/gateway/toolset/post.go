@@ -1,16 +1,19 @@
 package toolset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/inprocess"
 	"raftboard/internal/keyset"
 	wirepb "raftboard/transport/pb"
@@ -64,12 +67,24 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 		items[i] = &boardpb.Item{Key: one.Key, Value: jsonString(one.Text), Needs: one.Needs, After: one.After, Priority: priority, Assignee: one.For}
 		assignees[one.For] = true
 	}
-	existing, err := a.checkItems(ctx, items)
-	var posted client.Posted
-	if err == nil {
-		posted, err = a.board().PostAll(inprocess.Patient(ctx), items, client.PostAllOptions{Afresh: true})
-	}
-	if err != nil {
+	delete(assignees, "")
+	// The tool's checks run beside those of PostAll, and the reads for the warnings beside the write.
+	var existing []string
+	checked := concurrent.Start(func() (err error) {
+		existing, err = a.checkItems(ctx, items)
+		return err
+	})
+	var absent, paused lines
+	var warnings sync.WaitGroup
+	posted, err := a.board().PostAll(inprocess.Patient(ctx), items, client.PostAllOptions{Afresh: true, CheckIndexes: func([]int) error {
+		if checked() == nil {
+			warnings.Go(func() { absent = a.warnOfAbsentAssignees(ctx, slices.Sorted(maps.Keys(assignees))) })
+			warnings.Go(func() { paused = a.warnOfPauses(ctx, items) })
+		}
+		return checked()
+	}})
+	warnings.Wait()
+	if err := cmp.Or(checked(), err); err != nil {
 		return a.refusePost(ctx, err, len(items), posted)
 	}
 	out := lines{"posted " + counted(uint64(posted.New+posted.Restored), "item")}
@@ -80,10 +95,7 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 	if posted.Different > 0 {
 		out.add("%d of them kept another text than yours, such as %s.", posted.Different, items[posted.FirstDifferent].Key)
 	}
-	delete(assignees, "")
-	out = append(out, a.warnOfAbsentAssignees(ctx, slices.Sorted(maps.Keys(assignees)))...)
-	out = append(out, a.warnOfPauses(ctx, items)...)
-	return ok("%s\nTo wait until they have ended, call bb_claims with wait.", out)
+	return ok("%s\nTo wait until they have ended, call bb_claims with wait.", slices.Concat(out, absent, paused))
 }
 
 // warnOfPauses keeps a model from waiting for items that cannot start. A failed read costs only the warning.
@@ -111,7 +123,7 @@ func (a *Agent) warnOfAbsentAssignees(ctx context.Context, names []string) (out 
 
 // checkItems also refuses a key that stands for other work already. It returns the items that exist, with their statuses.
 func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing []string, err error) {
-	if err := tryItems(inprocess.Patient(ctx), a.board(), items); err != nil {
+	if err := a.tryItems(inprocess.Patient(ctx), items); err != nil {
 		return nil, err
 	}
 	keys := make([]string, len(items))
@@ -137,35 +149,41 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 }
 
 // tryItems asks the board what it would refuse of a list that may take several commits, because it checks each commit alone.
-func tryItems(ctx context.Context, b *client.Board, items []*boardpb.Item) error {
+func (a *Agent) tryItems(ctx context.Context, items []*boardpb.Item) error {
 	if len(items) <= itemsPerCommit && proto.Size(&boardpb.Enqueue{Items: items}) <= surelyOneCommit {
 		return nil
 	}
-	triedKeys, triedNames := map[string]bool{}, map[string]bool{"": true}
-	try := func(item *boardpb.Item) (err error) {
+	// Each key and name is tried for the first item that has it.
+	firstWithKey, firstWithName := map[string]int{}, map[string]int{}
+	for i, item := range slices.Backward(items) {
+		firstWithKey[item.Key], firstWithName[item.Assignee] = i, i
+		for _, key := range item.After {
+			firstWithKey[key] = i
+		}
+	}
+	b := a.board()
+	try := func(i int, item *boardpb.Item) (err error) {
 		if isPattern(item.Key) {
 			return badInput("the key of an item takes no wildcards")
 		}
 		for _, key := range append([]string{item.Key}, item.After...) {
-			if !triedKeys[key] { // the read refuses a malformed key, and one outside the namespaces of items or the token's reach
+			if firstWithKey[key] == i { // the read refuses a malformed key, and one outside the namespaces of items or the token's reach
 				if _, _, err = b.Queue(ctx, key, client.ReadOptions{}); err != nil {
 					return err
 				}
 			}
-			triedKeys[key] = true
 		}
-		if !triedNames[item.Assignee] {
+		if item.Assignee != "" && firstWithName[item.Assignee] == i {
 			_, err = b.Edit(ctx, client.Selection{Keys: []string{item.Key}, DryRun: true}, client.Changes{Assignee: &item.Assignee})
 		}
-		triedNames[item.Assignee] = true
 		return err
 	}
-	for i, item := range items {
-		if err := try(item); err != nil {
+	return concurrent.Each(len(items), a.atOnce(), func(i int) error {
+		if err := try(i, items[i]); err != nil {
 			return &client.ItemError{Index: i, Err: err}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // refusePost says which item was refused, and how much of the list is on the board.

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -23,9 +24,10 @@ func (a *Agent) withItem(text string) string {
 // quoteForeignParents shows what each reply answers, unless the loop sent that itself. An inbox also has the replies to
 // sessions of the name that have ended, and a model must not take their "yes" for its own.
 func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectRow, loop string) error {
-	for i, row := range rows {
+	return concurrent.Each(len(rows), a.atOnce(), func(i int) error {
+		row := rows[i]
 		if row.Message.Parent == 0 {
-			continue
+			return nil
 		}
 		cited, _, err := a.board().ResolveCitation(ctx, &wirepb.CitationQuery{Sequence: row.Message.Parent, Raw: true}, client.ReadOptions{})
 		if err != nil {
@@ -33,12 +35,12 @@ func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectR
 		}
 		parent, whose := cited.GetRow().GetMessage(), ""
 		if loop != "" && parent.GetLoop() == loop {
-			continue
+			return nil
 		} else if loop != "" {
 			whose = ", which this session did not send"
 		}
 		rows[i] = proto.CloneOf(row)
 		rows[i].Message.Content = fmt.Sprintf("(This answers %q%s.)\n%s", preview(parent.GetContent()), whose, row.Message.Content)
-	}
-	return nil
+		return nil
+	})
 }

@@ -22,17 +22,27 @@ const namedPerAgent = 5
 
 // describeTeam shows who else is on the board, and which paths are locked. It is empty for an agent that is alone,
 // for a token that reaches only keys, and at an older node.
-func (a *Agent) describeTeam(ctx context.Context) (out lines, err error) {
-	me, err := a.principal(ctx)
-	if err != nil {
-		return nil, err
-	}
-	who, _, whoErr := a.board().Who(ctx, mostAgents, client.ReadOptions{})
-	locks, _, err := a.board().Locks(ctx, &wirepb.LocksQuery{Limit: pageRows}, client.ReadOptions{})
-	for _, err := range []error{whoErr, err} {
-		if err != nil && !errors.Is(err, client.ErrNotActive) && !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrWrongMode) {
-			return nil, err
+func (a *Agent) describeTeam(ctx context.Context, principal func() (string, error)) (out lines, err error) {
+	var me string
+	var who *wirepb.WhoAnswer
+	var locks *wirepb.LocksAnswer
+	ifOffered := func(err error) error {
+		if errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrWrongMode) {
+			return nil
 		}
+		return err
+	}
+	if err := a.all(func() (err error) {
+		me, err = principal()
+		return err
+	}, func() (err error) {
+		who, _, err = a.board().Who(ctx, mostAgents, client.ReadOptions{})
+		return ifOffered(err)
+	}, func() (err error) {
+		locks, _, err = a.board().Locks(ctx, &wirepb.LocksQuery{Limit: pageRows}, client.ReadOptions{})
+		return ifOffered(err)
+	}); err != nil {
+		return nil, err
 	}
 	var here, gone lines
 	for _, row := range who.GetRows() {

@@ -1,0 +1,75 @@
+package toolset
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"raftboard/client"
+	"raftboard/internal/concurrent"
+	wirepb "raftboard/transport/pb"
+)
+
+// A bridge may be far from the nodes, so it reads the news while the call is under way. That read sees all that
+// happened before the call began. It moves no position, so it can be dropped and made again after the call.
+
+// earlyNewsSlack covers the time that a write takes longer than a read.
+const earlyNewsSlack = 100 * time.Millisecond
+
+// newsRead is an answer of the board that the agent has not been told yet.
+type newsRead struct {
+	opts   client.NewsOptions
+	board  *client.Board
+	answer *wirepb.NewsAnswer
+	at     client.Read
+}
+
+// readNews returns nil if the read fails.
+func (a *Agent) readNews(ctx context.Context, opts client.NewsOptions) *newsRead {
+	b := a.board()
+	answer, at, err := b.News(ctx, opts)
+	if err != nil {
+		return nil
+	}
+	return &newsRead{opts, b, answer, at}
+}
+
+// earlyNews waits for a read that began with a call. It returns nil if the news must be read again.
+type earlyNews func(context.Context) *newsRead
+
+func noEarlyNews(context.Context) *newsRead { return nil }
+
+// startNewsFor leaves out the tools that can end the agent's own leases, and those that nearly always wait.
+func (a *Agent) startNewsFor(ctx context.Context, name string, input []byte) (_ earlyNews, stop func()) {
+	if name == "bb_steer" || name == "phase_settle" || name != "bb_claim" && Waits(name, input) {
+		return noEarlyNews, func() {}
+	}
+	// These can take an item that was sent back, or write over a change of the plan.
+	return a.startNews(ctx, slices.Contains([]string{"bb_claim", "bb_finish", "bb_write", "bb_append"}, name))
+}
+
+// startNews begins the read. mayOutdate says that the call can make fresh news untrue.
+func (a *Agent) startNews(ctx context.Context, mayOutdate bool) (_ earlyNews, stop func()) {
+	if a.Listener.positions().AfterRev == nil { // no bridge, or its first call, which is about to open the loop
+		return noEarlyNews, func() {}
+	}
+	ctx, cancel := context.WithCancel(client.WithIdempotencyKey(ctx, ""))
+	var expires time.Time
+	wait := concurrent.Start(func() *newsRead {
+		began := time.Now()
+		read := a.readNews(ctx, a.newsOptions(ctx))
+		expires = time.Now().Add(2*time.Since(began) + earlyNewsSlack) // enough for a call of three steps
+		return read
+	})
+	return func(ctx context.Context) *newsRead {
+		defer context.AfterFunc(ctx, cancel)()
+		switch read := wait(); {
+		case read == nil, time.Now().After(expires), mayOutdate && read.answer.Fresh:
+		case read.opts.AfterMessage != a.Listener.positions().AfterMessage: // each read of the inbox replaces the pointer
+		case read.opts.Loop != "" && read.opts.Loop != a.loopID(ctx):
+		default:
+			return read
+		}
+		return nil
+	}, func() { cancel(); wait() }
+}
