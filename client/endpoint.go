@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"raftboard/internal/transfer"
-	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -100,7 +99,7 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (*grpc.ClientConn, error) {
 	c, addr := e.c, e.addr
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), // an IPv6 zone has a %
-		grpc.WithTransportCredentials(meter.Under(certs.Client(c.cfg.TLS, func(err error) { failed(err, true) }))),
+		grpc.WithTransportCredentials(meter.Under(c.transportCredentials(func(err error) { failed(err, true) }))),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			nc, err := c.cfg.Dialer(ctx, addr)
 			if err != nil {

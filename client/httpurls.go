@@ -16,14 +16,13 @@ import (
 )
 
 // HTTPURLs asks every node where it serves HTTP, and returns the URLs sorted. It leaves out nodes without an HTTP port,
-// nodes too old to tell, nodes that answer a second later than the first, and URLs that may mean something else on this machine.
+// nodes too old to tell, nodes that answer much later than the first, and URLs that may mean something else on this machine.
 func (cl *Cluster) HTTPURLs(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(cl.c.outgoing(ctx), cl.c.cfg.Timeout)
 	defer cancel()
-	answered, first := context.WithCancel(ctx)
-	defer first()
-	ctx, stop := outlast(answered, time.Second)
-	defer stop()
+	began := time.Now()
+	// The first node was probably connected already. The others also need the round trips of a handshake.
+	first := sync.OnceFunc(func() { time.AfterFunc(time.Second+3*time.Since(began), cancel) })
 	s := &httpSearch{routes: cl.c.routes, answered: first, asked: map[*endpoint]bool{}}
 	s.askNew(ctx)
 	s.pending.Wait()

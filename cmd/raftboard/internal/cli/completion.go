@@ -14,8 +14,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// completionTime bounds the look at the live board while somebody types; failure is silent.
-const completionTime = 300 * time.Millisecond
+// completionTime bounds the look at the live board while somebody types; failure is silent. A node has
+// completionReach to accept the connection, and the round trips to a far one are added.
+const completionTime, completionReach = 300 * time.Millisecond, 600 * time.Millisecond
 
 // MaxCompletions bounds what a shell is given.
 const MaxCompletions = 200
@@ -34,7 +35,14 @@ func (comp Completer) complete(cmd *cobra.Command, ask func(context.Context) ([]
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	comp.Remote.g.Quiet, comp.Remote.g.Timeout = true, limit
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	reaching, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	timer := time.AfterFunc(max(limit, completionReach), giveUp)
+	_, err := comp.Remote.Connect(reaching)
+	if timer.Stop(); err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	ctx, cancel := context.WithTimeout(reaching, limit+8*comp.Remote.roundTrip())
 	defer cancel()
 	out, err := ask(ctx)
 	if err != nil {

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftboard/client"
@@ -21,18 +20,19 @@ import (
 // Remote calls the cluster with the endpoints, name, board and loop of the global flags.
 type Remote struct {
 	Conn *client.Client // nil until the first call connects
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
 	g       *Globals
 	console *Console
 	version string
-	dialer  egress.Dialer
+	probe   atomic.Pointer[probe]
 
 	stopFollowing func() // see followMembers
 }
 
 // NewRemote does not connect. The nodes will see version in the client's name.
 func NewRemote(g *Globals, console *Console, version string) *Remote {
-	return &Remote{g: g, console: console, version: version}
+	return &Remote{Dial: new(egress.Dialer).Dial, g: g, console: console, version: version}
 }
 
 // connectWithin bounds the search for a node that accepts a connection.
@@ -76,7 +76,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	cfg := client.DefaultConfig()
 	cfg.Endpoints, cfg.As, cfg.User, cfg.Timeout = rem.g.Endpoints, rem.g.As, name, rem.g.Timeout
 	cfg.Token, cfg.TokenFile = rem.g.Token, rem.g.TokenFile
-	cfg.Dialer = rem.dialer.Dial
+	cfg.Dialer = rem.dial
 	cfg.NoLeader = min(noLeader, cfg.Timeout)
 	if wait := rem.g.leaderWait; wait < 0 {
 		return client.Config{}, exitcode.Usagef("--leader-wait 1m", "--leader-wait %v is negative", wait)
@@ -133,38 +133,37 @@ func (rem *Remote) Me(ctx context.Context) (string, error) {
 
 // Listens tells whether any of the endpoints accepts a connection.
 func Listens(ctx context.Context, endpoints []string) bool {
-	return slices.Contains(dialAll(ctx, new(egress.Dialer), endpoints), nil)
+	p := runProbe(ctx, new(egress.Dialer).Dial, endpoints)
+	defer p.stop()
+	return p.causes == nil
 }
 
-// dialAll tries every endpoint at once and is content with one.
-func dialAll(ctx context.Context, dialer *egress.Dialer, endpoints []string) []error {
-	ctx, cancel := context.WithTimeout(ctx, connectWithin)
-	defer cancel()
-	causes := make([]error, len(endpoints))
-	var tries sync.WaitGroup
-	for i, addr := range endpoints {
-		tries.Go(func() {
-			c, err := dialer.Dial(ctx, addr)
-			if err == nil {
-				_ = c.Close()
-				cancel() // one is enough
-			}
-			causes[i] = err
-		})
+func (rem *Remote) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if p := rem.probe.Load(); p != nil {
+		return p.connect(ctx, addr)
 	}
-	tries.Wait()
-	return causes
+	return rem.Dial(ctx, addr)
+}
+
+// roundTrip is about the time to the nearest node and back, once Connect has succeeded.
+func (rem *Remote) roundTrip() time.Duration {
+	if p := rem.probe.Load(); p != nil {
+		return p.took
+	}
+	return 0
 }
 
 // reach explains why no endpoint accepts a connection, or returns nil if one does.
 func (rem *Remote) reach(ctx context.Context) error {
 	endpoints := rem.g.Endpoints
-	causes := dialAll(ctx, &rem.dialer, endpoints)
+	p := runProbe(ctx, rem.Dial, endpoints)
+	rem.probe.Store(p)
+	causes := p.causes
+	if causes == nil {
+		return nil
+	}
 	var list []string
 	for i, err := range causes {
-		if err == nil {
-			return nil
-		}
 		list = append(list, endpoints[i]+": "+cause(err))
 	}
 	hint := "start one with raftboard dev, or name one with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
@@ -207,6 +206,9 @@ func (rem *Remote) Close() {
 	if rem.stopFollowing != nil {
 		rem.stopFollowing()
 		rem.stopFollowing = nil
+	}
+	if p := rem.probe.Load(); p != nil {
+		p.stop()
 	}
 	if rem.Conn != nil {
 		_ = rem.Conn.Close()

@@ -34,7 +34,7 @@ func (rem *Remote) noteNested(ctx context.Context, pattern string) {
 	if err != nil {
 		return
 	}
-	quick, cancel := context.WithTimeout(ctx, nestedNoteTimeout)
+	quick, cancel := context.WithTimeout(ctx, nestedNoteTimeout+6*rem.roundTrip())
 	defer cancel()
 	below, _, err := b.Queue(quick, pattern+"/**", client.ReadOptions{}) // a board without nested keys refuses, and needs no note
 	if err != nil && quick.Err() != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	followWithin = 3 * time.Second  // bounds one look at the members, and so what a short command waits for it
+	followWithin = 3 * time.Second  // bounds each step of a look at the members, and so what a short command waits for it
 	followEvery  = time.Minute      // in a command that runs for long
 	urlsAgain    = 10 * time.Minute // the longest pause before a node that gave no URL is asked again
 )
@@ -51,8 +51,10 @@ func (rem *Remote) FollowMembers(ctx context.Context, cfg client.Config) (err er
 }
 
 func readdress(ctx context.Context, cluster *client.Cluster, used *profile.Profile) {
-	ctx, cancel := context.WithTimeout(ctx, followWithin)
+	ctx, cancel := context.WithTimeout(ctx, 3*followWithin)
 	defer cancel()
+	step := time.AfterFunc(followWithin, cancel)
+	defer step.Stop()
 	members, unanswered := cluster.Membership(ctx, true)
 	p, unreadable := profile.UserStore().Read(used.Name) // another command may have written it since
 	if unanswered != nil || unreadable != nil || p.ClusterID != used.ClusterID {
@@ -63,10 +65,12 @@ func readdress(ctx context.Context, cluster *client.Cluster, used *profile.Profi
 	if slices.Equal(withFixed(members.Endpoints, p.Fixed), p.Endpoints) && !lacksURLs || !p.Writable() {
 		return
 	}
+	step.Reset(followWithin)
 	// One node's list may be out of date, as that of a removed node is.
 	if members, unanswered = cluster.Membership(ctx, false); unanswered != nil || len(members.Endpoints) == 0 {
 		return
 	}
+	step.Reset(followWithin)
 	urls := cluster.HTTPURLs(ctx)
 	if len(urls) < len(members.Endpoints) { // a member that is down keeps its URL
 		urls = withFixed(urls, urlsOnHosts(p.URLs, members.Endpoints))

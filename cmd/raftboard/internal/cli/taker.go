@@ -8,6 +8,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 // WaiterTTL is how long a killed process stays in the line for a key or a path.
@@ -21,6 +22,22 @@ type Taker struct {
 	Loop   *client.Loop
 
 	HandsOver bool // the client is not to renew and end the lease
+
+	short bool // Loop was opened before TTL was known
+}
+
+// farAway is the round trip from which it pays to send one more command in order to save one.
+const farAway = 20 * time.Millisecond
+
+// SizeLoop sets TTL for a lease whose duration must be read from the board. Far from the nodes, it opens a short
+// loop meanwhile, which Take prolongs beside the request.
+func (t *Taker) SizeLoop(ctx context.Context, wait time.Duration, lease func() time.Duration) (err error) {
+	if t.short = wait == 0 && t.Remote.roundTrip() >= farAway; t.short {
+		lease, t.TTL = concurrent.Start(lease), ShortestLoop
+		err = t.open(ctx, 0)
+	}
+	t.TTL = LoopTTL(lease())
+	return err
 }
 
 // Request asks for a grant in a loop, and waits in line for at most wait.
@@ -57,6 +74,14 @@ func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (
 }
 
 func (t *Taker) ask(ctx context.Context, wait time.Duration, request Request) (*boardpb.Result, error) {
+	if t.short && t.TTL > ShortestLoop {
+		prolonged := concurrent.Start(func() error { return t.prolongLoop(client.WithIdempotencyKey(ctx, "")) })
+		defer func() {
+			if err := prolonged(); err != nil && ctx.Err() == nil {
+				t.Remote.console.Warn("warning: loop %s may end as soon as it holds no lease: %v", t.Loop.ID(), err)
+			}
+		}()
+	}
 	loop := t.Loop
 	if t.HandsOver { // the keepalives of other processes cover a grant only if it came under an idempotency key
 		loop = t.Board.AttachLoop(loop.ID())

@@ -22,7 +22,7 @@ func Hooks(s Server) Config {
 	// With the default timeout, a node that hangs would stop the agent for ten minutes.
 	news, edit := bridgeHook(10), bridgeHook(10)
 	if s.URL != "" {
-		news, edit = httpHook(s, 2), httpHook(s, 10)
+		news, edit = httpHook(s, 6), httpHook(s, 10)
 	}
 	always := []object{{"hooks": []object{news}}}
 	events := plain(object{"UserPromptSubmit": always, "PostToolBatch": always,

@@ -15,7 +15,9 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
 )
 
 // applyFlags leaves a priority and an assignee that the item has, and adds to its lists.
@@ -131,6 +133,8 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || isSteered(item) {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
 	}
+	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
+	defer rules()
 	r, err := a.remote.Apply(ctx, cmd)
 	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
 		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
@@ -145,7 +149,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 			a.console.Warn("note: %s was on the board and had lost its input, which it now has again", item.Key)
 		}
 		posted := slices.All([]*boardpb.Item{item})
-		defer a.notePaused(ctx, item.Key, posted)
+		defer func() { a.notePaused(rules(), posted) }()
 		defer a.noteUnmatched(ctx, item.Key, posted)
 		return a.console.PrintWrite("posted", cmd, r)
 	}

@@ -136,7 +136,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 	}
 	defer a.noteDoneOnlyInFile(ctx, b, list)
 	if list.Len() > 0 {
-		defer a.notePaused(ctx, list.keys.String(), list.all())
+		defer func() { a.notePaused(a.rulesForNote(ctx, list.keys.String()), list.all()) }()
 	}
 	if f.post.DryRun {
 		return a.printBacklog(list)

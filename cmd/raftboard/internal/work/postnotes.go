@@ -79,13 +79,18 @@ func (a *app) noteCancelled(ctx context.Context, b *client.Board, pattern string
 	}
 }
 
-// notePaused names the pauses that keep posted items from starting. The pattern matches all the items.
-func (a *app) notePaused(ctx context.Context, pattern string, items iter.Seq2[int, *boardpb.Item]) {
+// rulesForNote reads the queue rules for notePaused. The pattern matches all the posted items.
+func (a *app) rulesForNote(ctx context.Context, pattern string) *wirepb.RulesAnswer {
 	b, err := a.remote.Board(ctx)
 	if err != nil || a.g.Quiet {
-		return
+		return nil
 	}
 	rules, _, _ := b.Rules(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
+	return rules
+}
+
+// notePaused names the pauses that keep posted items from starting.
+func (a *app) notePaused(rules *wirepb.RulesAnswer, items iter.Seq2[int, *boardpb.Item]) {
 	var paused []state.Pattern
 	for _, row := range rules.GetRules() {
 		if rule, why := state.ParsePattern(row.GetRule().GetPattern()); why == "" && row.GetRule().GetPaused() {

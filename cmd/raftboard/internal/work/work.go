@@ -105,7 +105,9 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	case f.ttlSet:
 		c.TTL = cli.LoopTTL(f.ttl)
 	default:
-		c.TTL = cli.LoopTTL(a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)))
+		if err := c.SizeLoop(ctx, f.wait, func() time.Duration { return a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)) }); err != nil {
+			return err
+		}
 	}
 	r, err := a.take(ctx, c, keys, f)
 	if err != nil {

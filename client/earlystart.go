@@ -1,0 +1,105 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"strings"
+	"sync/atomic"
+
+	"google.golang.org/grpc/credentials"
+
+	"raftboard/transport/certs"
+)
+
+// HTTP/2 lets a client send calls before it has the server's settings, but gRPC waits a round trip for them.
+// So gRPC is handed empty settings at once, and takes the real ones for an update.
+
+// transportCredentials start an endpoint's first connection early if the client has a token and shows no certificate.
+// A server refuses a certificate only after the handshake, and the outcome of a write sent by then would be unknown.
+func (c *Client) transportCredentials(failed func(error)) credentials.TransportCredentials {
+	if !c.tokens().given() {
+		return certs.Client(c.cfg.TLS, failed)
+	}
+	waits := new(atomic.Bool)
+	return earlyStart{certs.Client(func() (*tls.Config, error) {
+		config, err := c.cfg.TLS()
+		if err != nil {
+			return nil, err
+		}
+		if config = config.Clone(); len(config.Certificates) > 0 {
+			waits.Store(true)
+		}
+		if choose := config.GetClientCertificate; choose != nil {
+			config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+				cert, err := choose(request)
+				if cert != nil && len(cert.Certificate) > 0 {
+					waits.Store(true)
+				}
+				return cert, err
+			}
+		}
+		return config, nil
+	}, failed), waits}
+}
+
+type earlyStart struct {
+	credentials.TransportCredentials
+	waits *atomic.Bool
+}
+
+func (e earlyStart) Clone() credentials.TransportCredentials { return e }
+
+func (e earlyStart) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, info, err := e.TransportCredentials.ClientHandshake(ctx, authority, raw)
+	if err != nil || e.waits.Swap(true) { // later connections wait, so that a server which hangs up counts as unreachable
+		return conn, info, err
+	}
+	return newEarlyConn(conn), info, nil
+}
+
+// The parts of HTTP/2 that earlyConn knows. Both frames consist of a header alone.
+const (
+	clientPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+	emptySettings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
+	settingsAck   = "\x00\x00\x00\x04\x01\x00\x00\x00\x00"
+)
+
+// earlyConn reads empty settings first. It drops their acknowledgement, which a strict server would take for an error.
+type earlyConn struct {
+	net.Conn
+	incoming io.Reader
+
+	dropped bool
+	passing int    // bytes until the next frame
+	header  []byte // as much of that frame's header as was written
+}
+
+func newEarlyConn(conn net.Conn) *earlyConn {
+	return &earlyConn{Conn: conn, incoming: io.MultiReader(strings.NewReader(emptySettings), conn), passing: len(clientPreface)}
+}
+
+func (c *earlyConn) Read(b []byte) (int, error) { return c.incoming.Read(b) }
+
+func (c *earlyConn) Write(b []byte) (int, error) {
+	if c.dropped {
+		return c.Conn.Write(b)
+	}
+	var out []byte
+	rest := bytes.NewBuffer(b)
+	for rest.Len() > 0 && !c.dropped {
+		payload := rest.Next(c.passing)
+		out, c.passing = append(out, payload...), c.passing-len(payload)
+		c.header = append(c.header, rest.Next(len(settingsAck)-len(c.header))...)
+		if c.dropped = string(c.header) == settingsAck; !c.dropped && len(c.header) == len(settingsAck) {
+			c.passing = int(c.header[0])<<16 | int(c.header[1])<<8 | int(c.header[2])
+			out, c.header = append(out, c.header...), nil
+		}
+	}
+	if _, err := c.Conn.Write(append(out, rest.Bytes()...)); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}

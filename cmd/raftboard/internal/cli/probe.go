@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"context"
+	"net"
+	"time"
+)
+
+type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
+
+// A probe finds out whether any endpoint accepts a connection. It keeps the connection to the first endpoint
+// for the client, which begins there, so that the check costs no round trip.
+type probe struct {
+	dial   dialFunc
+	first  string
+	spare  chan net.Conn // offers that connection once, and is then closed
+	stop   func()
+	causes []error       // of each endpoint; nil if one accepted
+	took   time.Duration // until then, which is about a round trip
+}
+
+// runProbe tries every endpoint at once and is content with one. The caller stops the probe.
+func runProbe(ctx context.Context, dial dialFunc, endpoints []string) *probe {
+	ctx, stop := context.WithTimeout(ctx, connectWithin)
+	p := &probe{dial: dial, first: First(endpoints), spare: make(chan net.Conn), stop: stop}
+	began, causes, accepted := time.Now(), make([]error, len(endpoints)), make(chan bool, len(endpoints))
+	for i, addr := range endpoints {
+		go func() {
+			conn, err := dial(ctx, addr)
+			causes[i] = err
+			accepted <- err == nil
+			if i == 0 {
+				defer close(p.spare)
+			}
+			if err == nil && (i > 0 || !p.offer(ctx, conn)) {
+				_ = conn.Close()
+			}
+		}()
+	}
+	for range endpoints {
+		if <-accepted {
+			p.took = time.Since(began)
+			return p
+		}
+	}
+	p.causes = causes
+	return p
+}
+
+func (p *probe) offer(ctx context.Context, conn net.Conn) (taken bool) {
+	select {
+	case p.spare <- conn:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// connect is the dialer of the client.
+func (p *probe) connect(ctx context.Context, addr string) (net.Conn, error) {
+	if addr == p.first {
+		select {
+		case conn, offered := <-p.spare:
+			if offered {
+				return conn, nil
+			}
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return p.dial(ctx, addr)
+}
