@@ -144,16 +144,28 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			return err
 		}
 	}
-	for _, q := range f.queries(pattern, me) {
+	queries := f.queries(pattern, me)
+	pages, reads := make([]*wirepb.LeasesAnswer, len(queries)), make([]client.Read, len(queries))
+	readPage := func(i int, whole bool) (err error) {
+		q := queries[i]
+		q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
+		if whole {
+			q.Limit = cli.ListPage
+		}
+		pages[i], reads[i], err = b.Leases(ctx, q, a.remote.Reading())
+		return cli.Refused(err)
+	}
+	if err := concurrent.Each(len(queries), len(queries), func(i int) error { return readPage(i, counting) }); err != nil {
+		return err
+	}
+	for i, q := range queries {
 		for passedOver := false; !more || counting; {
-			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
-			if counting || passedOver {
-				q.Limit = cli.ListPage
+			if q.After != "" {
+				if err := readPage(i, counting || passedOver); err != nil {
+					return err
+				}
 			}
-			answer, read, err := b.Leases(ctx, q, a.remote.Reading())
-			if err != nil {
-				return cli.Refused(err)
-			}
+			answer, read := pages[i], reads[i]
 			rev = max(rev, read.Rev)
 			for _, row := range answer.GetLeases() {
 				if !f.lists(row.GetLease()) {
