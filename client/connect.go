@@ -15,6 +15,9 @@ import (
 // headStart is how long the chosen endpoint connects alone before the others are tried beside it.
 const headStart = 250 * time.Millisecond
 
+// slowHandshake is the time to connect from which a call should rather be forwarded than wait for another connection.
+const slowHandshake = 20 * time.Millisecond
+
 var errOvertaken = errors.New("did not answer while another endpoint did")
 
 // firstReachable waits at most limit for ep to connect or fail, and returns it. If ep stays silent,
@@ -24,10 +27,14 @@ func (r *router) firstReachable(ctx context.Context, ep *endpoint, limit time.Du
 	if ep.connected() {
 		return ep, nil
 	}
-	for until := time.Now().Add(min(limit, connectTimeout)); time.Now().Before(until); {
+	began := time.Now()
+	for until := began.Add(min(limit, connectTimeout)); time.Now().Before(until); {
 		step, cancel := context.WithTimeout(ctx, min(headStart, time.Until(until)))
 		err := ep.connect(step)
 		cancel()
+		if time.Since(began) >= slowHandshake {
+			r.far.Store(true)
+		}
 		if !errors.Is(err, errConnect) {
 			return ep, nil
 		}

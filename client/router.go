@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	wirepb "raftboard/transport/pb"
@@ -12,7 +13,8 @@ import (
 
 // router knows the endpoints, which of them leads, and which have failed lately.
 type router struct {
-	c *Client
+	c   *Client
+	far atomic.Bool // a connection has taken slowHandshake or longer
 
 	mu      sync.Mutex
 	all     []*endpoint // members before the others; each as configured, then as learned
@@ -115,12 +117,13 @@ func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 	return ep, false // a configured endpoint is never out of reach
 }
 
-// forwardsMeanwhile starts a new client's connection to the leader, and tells whether the follower that has
+// forwardsMeanwhile starts a far client's first connection to the leader, and tells whether the follower that has
 // answered so far can take calls until it stands. A short command then waits for one handshake only.
 // Called with r.mu held.
 func (r *router) forwardsMeanwhile(leader *endpoint) bool {
 	home := r.all[r.home]
-	r.settled = r.settled || home == leader || home.health.failures > 0 || home.health.ledIn > 0 || !home.connected() || leader.connected()
+	r.settled = r.settled || !r.far.Load() || home == leader || home.health.failures > 0 || home.health.ledIn > 0 ||
+		!home.connected() || leader.connected()
 	if !r.settled {
 		leader.conn.Connect()
 	}
