@@ -95,6 +95,15 @@ func (n *Node) oldestLog() (first uint64, age time.Duration) {
 	return first, -1
 }
 
+// EntryAge is how long ago a leader wrote an entry of this node's log, or zero if that is not known.
+func (n *Node) EntryAge(index uint64) time.Duration {
+	var entry raft.Log
+	if n.Failure() != nil || n.closing.Load() || n.cachedLog.GetLog(index, &entry) != nil || entry.AppendedAt.IsZero() {
+		return 0
+	}
+	return time.Since(entry.AppendedAt)
+}
+
 func (n *Node) statusMembers(s *Status) {
 	for _, m := range n.servers() {
 		id := string(m.ID)

@@ -76,3 +76,17 @@ func TestARestartOfTheLeaderCountsAsAnElectionAndRaisesNoWarning(t *testing.T) {
 		}
 	})
 }
+
+func TestAVoterThatLacksAFewLargeEntriesDoesNotCount(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		leader, far := c.Leader(), c.Follower()
+		linkNodes(c, leader, far, clustertest.Shape{Rate: 500_000})
+		medianCall(t, 1, 40, 0, writeTo(boardAt(t, c, c.Addr(leader)), `"`+strings.Repeat("x", 400_000)+`"`))
+		time.Sleep(12 * time.Second)
+		wantCanLose(t, c, 0, "so it cannot stand in for another voter", leader)
+		time.Sleep(time.Minute)
+		wantCanLose(t, c, 1, "", 0, 1, 2)
+	})
+}

@@ -289,7 +289,7 @@ func TestP34ANodeWithOtherTimingIsNotLetIn(t *testing.T) {
 		_, err := wirepb.NewPeerClient(c.Conn("client", 0)).Join(t.Context(), &wirepb.JoinRequest{
 			Node:   &boardpb.Node{Id: "fresh", Name: "n9", RaftAddr: "127.0.1.9:1", GrpcAddr: "127.0.1.9:2", MaxLevel: fsm.MaxLevel},
 			Timing: &wirepb.Timing{HeartbeatMs: 2000, ElectionMs: 2000, LeaseMs: 500}})
-		if r := detail(t, err); status.Code(err) != codes.FailedPrecondition || r.Hint == "" {
+		if r := detail(t, err); status.Code(err) != codes.FailedPrecondition || !strings.Contains(r.Hint, "none of --heartbeat-timeout") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
 const (
-	usualHeadStart = 200 * time.Millisecond
+	usualHeadStart = 450 * time.Millisecond // so that a node within the supported distance never depends on the proxy
+	redialAfter    = 200 * time.Millisecond
 	// LongHeadStart is enough for a direct connection to the farthest node.
 	LongHeadStart = 750 * time.Millisecond
 	// raceTime lets TCP send its first packet three times.
@@ -19,7 +21,7 @@ const (
 
 // A Dialer remembers which addresses it reaches directly. The zero value is ready for use.
 type Dialer struct {
-	// HeadStart is how long a direct connection to a new address may take before the proxy is asked too. Zero is 200 ms.
+	// HeadStart is how long a direct connection to a new address may take before the proxy is asked too. Zero is 450 ms.
 	HeadStart time.Duration
 
 	reached sync.Map                                                 // by address: whether the last direct attempt succeeded
@@ -50,6 +52,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	askProxy := time.After(headStart)
 	direct := start(ctx, func() (net.Conn, error) { return d.openDirectly(ctx, addr) })
 	var tunnel <-chan attempt
+	var redial <-chan time.Time
 	failure := &Error{proxy: via, addr: addr}
 	for failure.direct == nil || failure.tunnel == nil {
 		select {
@@ -63,6 +66,11 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			if failure.direct = a.err; tunnel == nil {
 				askProxy = time.After(0)
 			}
+			if errors.Is(a.err, syscall.ECONNREFUSED) { // the node may restart while a proxy hangs
+				redial = time.After(redialAfter)
+			}
+		case <-redial:
+			direct = start(ctx, func() (net.Conn, error) { return d.openDirectly(ctx, addr) })
 		case a := <-tunnel:
 			if a.err == nil {
 				return a.conn, nil

@@ -55,7 +55,7 @@ func network(delay *time.Duration, answer string) *Dialer {
 
 func TestWhichWayEachDialTakes(t *testing.T) {
 	setProxy(t, "http://ann:secret@gate:3128", "")
-	const far = 400 * time.Millisecond
+	const far = 600 * time.Millisecond
 	type dial struct {
 		delay time.Duration
 		says  string

@@ -37,6 +37,9 @@ func commitTimes(h *history.History) []time.Duration {
 	first := map[uint64]time.Duration{}
 	for i := range h.Applied {
 		r := &h.Applied[i]
+		if r.Command.GetTick() != nil || r.Command.GetLead() != nil || r.Command.GetReceipts() != nil { // no client waits for these
+			continue
+		}
 		if at, seen := first[r.Index]; !seen || r.At < at {
 			first[r.Index] = r.At
 		}

@@ -70,7 +70,7 @@ func TestAClusterAcrossRegionsKeepsItsLeaderWithDefaultSettings(t *testing.T) {
 	}
 
 	n.On("n1").Run("kill -KILL $(<pid)") // the two that remain are 280 ms apart
-	workstation.Run("raftboard append facts/beat 1 --timeout 1m")
+	workstation.Run("raftboard append facts/beat 1 --leader-wait 1m")
 	wantNoElection(t, workstation)
 }
 

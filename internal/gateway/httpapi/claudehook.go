@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"net/url"
+	"time"
 
 	"raftboard/client"
 	"raftboard/internal/gateway/toolset"
@@ -38,6 +40,9 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 		agent.Renew = true
 		return agent.Hook(q.r.Context(), event)
 	}
+	ctx, cancel := context.WithCancel(q.ctx)
+	defer cancel()
+	defer time.AfterFunc(hookWithin, cancel).Stop()
 	err = q.loops.With(q.r.Context(), agent.Caller, func(loop *client.Loop) error {
 		_, err := loop.Keepalive(q.r.Context())
 		return err
@@ -45,5 +50,8 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return agent.Hook(q.ctx, event)
+	return agent.Hook(ctx, event)
 }
+
+// hookWithin ends the look for news before Claude Code gives up, or a notice that was already taken would be lost.
+const hookWithin = 5500 * time.Millisecond

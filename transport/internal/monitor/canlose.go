@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	chosenLease      = 2 * time.Second        // what a node takes if no flag bounds it
-	longestRoundTrip = 700 * time.Millisecond // at which that lease holds
+	chosenLease      = 2 * time.Second // what a node takes if no flag bounds it
+	longestRoundTrip = chosenLease / 2 // at which that lease holds
 )
 
 // quorum judges which voters could commit together.
@@ -22,6 +22,26 @@ type quorum struct {
 	voters   int
 	expected uint64 // see expectedEntry
 	timingOf func(id string) node.Timing
+	overdue  map[string]bool // the nodes that have lacked a committed entry for longer than overdueAfter
+}
+
+// overdueAfter finds the lag that a count of entries hides, because a few large ones can take minutes on a thin link.
+const overdueAfter = 10 * time.Second
+
+// quorumOf judges the states that this node gathered. before is its own status from before it asked.
+func (s *Monitor) quorumOf(n *node.Node, before node.Status, nodes []*wirepb.NodeState) quorum {
+	after := n.Status()
+	q := quorum{nodes: nodes, voters: len(before.Voters), expected: expectedEntry(nodes, before, after), timingOf: s.timingOf, overdue: map[string]bool{}}
+	for _, state := range nodes {
+		switch {
+		case state.UptimeMs <= firstContactMs:
+		case state.Id == after.ID: // it knows only the age of what it has, and one entry may be on its way after an idle time
+			q.overdue[state.Id] = after.LastLog+1 < newestCommit(nodes) && n.EntryAge(after.LastLog) > overdueAfter
+		case state.LastLog < before.Commit:
+			q.overdue[state.Id] = n.EntryAge(state.LastLog+1) > overdueAfter
+		}
+	}
+	return q
 }
 
 // canLose is how many more voters may fail, whichever they are, before writes stop.
@@ -78,7 +98,9 @@ func answeringVoter(n *wirepb.NodeState) bool {
 	return n.Suffrage == "voter" && n.Role != "unreachable"
 }
 
-func (q quorum) lags(n *wirepb.NodeState) bool { return n.LastLog+farBehind < q.expected }
+func (q quorum) lags(n *wirepb.NodeState) bool {
+	return n.LastLog+farBehind < q.expected || q.overdue[n.Id]
+}
 
 func roundTrip(from, to *wirepb.NodeState) *wirepb.RoundTrip {
 	for _, trip := range from.RoundTrips {
@@ -115,10 +137,8 @@ func leaseBound(t node.Timing) (flag string, value time.Duration) {
 
 // tooFar tells whether a leader would lose its lease if it depended on that follower.
 func (q quorum) tooFar(leader, follower *wirepb.NodeState) bool {
-	if flag, lease := leaseBound(q.timingOf(leader.Id)); flag != "" {
-		return distance(leader, follower) > lease/2
-	}
-	return distance(leader, follower) > longestRoundTrip
+	_, lease := leaseBound(q.timingOf(leader.Id))
+	return distance(leader, follower) > lease/2
 }
 
 // warnings gives the reasons for a low canLose that the nodes' own notes do not show.
@@ -139,7 +159,7 @@ func (q quorum) warnings() (warnings []string) {
 		}
 		if n.Ready && q.lags(n) {
 			warnings = append(warnings, fmt.Sprintf("node %s lacks %d log entries, so it cannot stand in for another voter: check its disk and its link",
-				n.Name, q.expected-n.LastLog))
+				n.Name, max(q.expected, newestCommit(q.nodes))-n.LastLog))
 		}
 		farthest := slices.MaxFunc(voters, func(a, b *wirepb.NodeState) int { return cmp.Compare(distance(n, a), distance(n, b)) })
 		if q.tooFar(n, farthest) {
@@ -158,7 +178,7 @@ func (q quorum) timeoutWarning(n, far *wirepb.NodeState) string {
 		next = "upgrade it, and run it without that flag"
 	}
 	return fmt.Sprintf("node %s runs with %s %v, which is too short for its round trip of %v to node %s: %s",
-		n.Name, cmp.Or(flag, "--leader-lease-timeout"), value, trip.Round(time.Millisecond), far.Name, next)
+		n.Name, cmp.Or(flag, "the default lease of"), value, trip.Round(time.Millisecond), far.Name, next)
 }
 
 // timingOf assumes this node's own flags for a member that has not yet told its own.

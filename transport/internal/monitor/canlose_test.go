@@ -32,7 +32,7 @@ func TestHowManyOfFiveVotersMayFail(t *testing.T) {
 		"a snapshot arrives":  {change: func(n nodes) { n[0].Ready, n[0].Note = false, receivingNote }, want: 1},
 		"stopping":            {change: func(n nodes) { n[0].Ready, n[0].Note = false, "this node is stopping" }, want: 1},
 		"far":                 {change: func(n nodes) { link(n[0], 400, n[1:]...) }, want: 2},
-		"too far":             {change: func(n nodes) { link(n[0], 900, n[1:]...) }, want: 1, warning: "with --leader-lease-timeout 3s"},
+		"too far":             {change: func(n nodes) { link(n[0], 1200, n[1:]...) }, want: 1, warning: "with --leader-lease-timeout 4s"},
 		"a short heartbeat": {change: func(n nodes) { link(n[0], 400, n[1:]...) }, timing: node.Timing{Heartbeat: time.Second / 2},
 			want: 1, warning: "--heartbeat-timeout 500ms"},
 	} {

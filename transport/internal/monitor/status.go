@@ -102,7 +102,7 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 	} else {
 		answer.Nodes, voters = s.askMembers(ctx, own)
 		noteProgress(answer.Nodes)
-		q := quorum{nodes: answer.Nodes, voters: voters, expected: expectedEntry(answer.Nodes, own, n.Status()), timingOf: s.timingOf}
+		q := s.quorumOf(n, own, answer.Nodes)
 		answer.CanLose = uint32(q.canLose())
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(voters, answer.Nodes), q.warnings(), levelWarnings(view.Cluster()), capWarnings(answer.Boards),

@@ -58,14 +58,20 @@ func (s *Monitor) need(ctx context.Context) need {
 	if n == nil {
 		return spare
 	}
-	voters := n.Status().Voters
+	before := n.Status()
+	voters := before.Voters
 	if len(voters) == 1 || !slices.Contains(voters, s.Member.Self.Id) { // no wait gives a lone voter a substitute
 		return spare
 	}
 	states := s.AskStates(ctx, voters)
 	i := slices.IndexFunc(states, func(n *wirepb.NodeState) bool { return n.Id == s.Member.Self.Id })
-	self := states[i]
-	return needOf(self, slices.Delete(states, i, i+1), s.Member.Leader() != nil)
+	self, q := states[i], s.quorumOf(n, before, states)
+	others := slices.Delete(slices.Clone(states), i, i+1)
+	for _, a := range others { // one that lags, or reaches only this node, cannot stand in for it
+		linked := func(b *wirepb.NodeState) bool { return a != b && !blocked(a, b) && !blocked(b, a) }
+		a.Ready = a.Ready && !q.lags(a) && (len(others) == 1 || slices.ContainsFunc(others, linked))
+	}
+	return needOf(self, others, s.Member.Leader() != nil)
 }
 
 // needOf judges by the states of the other voters.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
@@ -177,13 +179,24 @@ func (f *Handler) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 			fmt.Sprintf("this is cluster %s, node %s belongs to cluster %s", ours.ClusterID, request.Node.Name, refusal.Clip(request.ClusterId, 64)),
 			"join that cluster's nodes, or start it with an empty --data-dir to become a new member here")
 	case !sameTiming(request.Timing, e.cfg.Timing) && e.member.NodeByID(request.Node.Id) == nil: // members change their flags one by one
-		t := e.cfg.Timing
-		return refusal.New(boardpb.Code_CODE_WRONG_STATE,
-			fmt.Sprintf("this cluster runs with heartbeat %v, election %v, lease %v, and node %s with %v", t.Heartbeat, t.Election,
-				t.Lease, request.Node.Name, request.Timing),
-			"start it with the same timing: it must be equal on every node")
+		return refusal.New(boardpb.Code_CODE_WRONG_STATE, fmt.Sprintf("node %s was given other timeouts than this cluster", request.Node.Name),
+			"start it with "+timingFlags(e.cfg.GivenTiming))
 	}
 	return nil
+}
+
+func timingFlags(t node.Timing) string {
+	names := []string{"--heartbeat-timeout", "--election-timeout", "--leader-lease-timeout"}
+	var given []string
+	for i, d := range []time.Duration{t.Heartbeat, t.Election, t.Lease} {
+		if d != 0 {
+			given = append(given, names[i], d.String())
+		}
+	}
+	if len(given) == 0 {
+		return "none of " + strings.Join(names, ", ")
+	}
+	return "only these timeouts: " + strings.Join(given, " ")
 }
 
 // passJoinOn asks the leader, unless another node has passed the call on already.

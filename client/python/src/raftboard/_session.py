@@ -72,7 +72,7 @@ class Request:
         """Requests of one kind tend to have answers of one size. It is empty for a plain write."""
         route = self.path.partition("/")[0]
         if self.method == "GET":
-            return f"GET {route}"
+            return "" if route == "loops" else f"GET {route}"
         # A completion that claims the next item says so after its result.
         chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
         return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
@@ -127,7 +127,8 @@ class Session:
         try:
             async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
                 # Time in the queue counts only while the cluster answers nobody.
-                deadline = max(began, self._answered) + self.config.timeout
+                moved = (node.transfer_moved_at() for node in self.nodes if weight)
+                deadline = max(began, self._answered, *moved) + self.config.timeout
                 if request.method == "GET" or request.key is not None:
                     call = Call(self, request, request.key or "", deadline)
                     answer = await call.run()
