@@ -171,6 +171,9 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 				return answer{}, unanswered(proposed, err, "the answer of %s was lost: %v", ans.from, err)
 			}
 		}
+		if ans.led && time.Since(start) > c.cfg.NoLeader { // one dead endpoint must not end a call that is only slow
+			start = time.Now()
+		}
 		leaderless = v == notDone && !ans.led // with a leader it is only busy
 		if !own && leaderless && time.Since(start) >= c.cfg.NoLeader {
 			return c.givenUp(last, proposed, lost, nil)
@@ -315,7 +318,7 @@ type tryLimit struct {
 	timeout, excused time.Duration
 }
 
-// extend sets the try's timer again if the link to the node, or that from the node to its leader, is making progress.
+// extend sets the try's timer again if the link to the node, or one between the nodes, is making progress.
 func (l *tryLimit) extend(ctx context.Context, s *session, timer *time.Timer) bool {
 	s.mu.Lock()
 	forwarding := time.Since(s.forwardingAt) < firstTry

@@ -59,7 +59,7 @@ type session struct {
 	heardAt time.Time   // when something last came back
 
 	stalledAt    time.Time // when it had last owed an answer for expressStallsAfter
-	forwardingAt time.Time // when the node last said that it is slowly passing calls on to the leader
+	forwardingAt time.Time // when the node last said that it is slowly passing calls on to other nodes
 }
 
 // exchange is one call on one session.

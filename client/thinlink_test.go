@@ -187,6 +187,31 @@ func TestTransfersOutlastTheTimeoutAndRenewalsPassThem(t *testing.T) {
 	}
 }
 
+func TestALargeWriteEntersTheLogOnceWhileItsMajorityIsBehindAThinLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{})
+		leader := cluster.Leader()
+		b, moved := countedBoard(t, cluster, cluster.Addr(leader))
+		for _, m := range cluster.Members { // each connection's window limits it, and heartbeats pass on their own
+			cluster.Net.SetShape(cluster.Members[leader].Host, m.Host, clustertest.Shape{Delay: 350 * time.Millisecond})
+		}
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		var all sync.WaitGroup
+		for n := range 12 {
+			all.Go(func() {
+				if err := overwrite(t.Context(), b, n, valueOf(400_000)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		if all.Wait(); moved.Load() > 13*400_000 || time.Since(began) < 5*time.Second {
+			t.Errorf("the client sent %d bytes in %v", moved.Load(), time.Since(began))
+		}
+	})
+}
+
 func TestANodeThatFreezesInATransferIsLeftSoon(t *testing.T) {
 	t.Parallel()
 	for _, frozen := range []string{"leader", "follower"} {

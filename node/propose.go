@@ -204,8 +204,9 @@ type proposer struct {
 	mu          sync.Mutex
 	inFlight    int
 	flyingBytes int
-	leadDue     *lead // asked for and not sent yet
-	leading     bool  // a Lead is on its way
+	movedAt     time.Time // when an entry last ended, or left alone
+	leadDue     *lead     // asked for and not sent yet
+	leading     bool      // a Lead is on its way
 
 	round time.Duration // from the offer of an entry to its answer, of the last one
 
@@ -254,7 +255,7 @@ func (p *proposer) turn() bool {
 	trip := n.transport.trips.toMajority()
 	p.mu.Lock()
 	crowded := p.inFlight >= maxInFlight+moreInFlight(trip) || p.flyingBytes >= flyingBytesFor(p.round, trip)
-	due, leading, inFlight, flying, round := p.leadDue, p.leading, p.inFlight, p.flyingBytes, p.round
+	due, leading, inFlight, round := p.leadDue, p.leading, p.inFlight, p.round
 	p.leadDue = nil
 	p.leading = leading || due != nil
 	p.mu.Unlock()
@@ -281,11 +282,7 @@ func (p *proposer) turn() bool {
 		p.requestLead(lead{term: term, resumed: true})
 		return true
 	}
-	answerBy := time.Now()
-	if flying >= maxBatchBytes/8 { // "not done" costs a thin link nothing, and "unknown" a second copy
-		answerBy = answerBy.Add(round)
-	}
-	batch, late := n.queue.take(answerBy)
+	batch, late := n.queue.take(time.Now())
 	if len(late) > 0 {
 		tellAll(late, &NotDone{Why: "the command's deadline passed before it was proposed", Cause: context.DeadlineExceeded})
 	}
@@ -293,15 +290,6 @@ func (p *proposer) turn() bool {
 		p.sendBatch(&boardpb.Stamp{TMs: t, WallMs: wall, Term: term}, batch)
 	}
 	return true
-}
-
-// flyingBytesFor bounds the entries that wait for a majority. Where the last one took far longer than a round trip, the link
-// or the disk is full, and more bytes would only delay the renewals behind them.
-func flyingBytesFor(round, trip time.Duration) int {
-	if round > 2*trip+maxPending/2 {
-		return maxBatchBytes
-	}
-	return maxFlyingBytes
 }
 
 // sendBatch hands one entry to raft. raft.Apply blocks while raft's main goroutine stores, so
@@ -345,6 +333,9 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 	p.inFlight++
 	p.flyingBytes += len(data)
 	alone := p.inFlight == 1
+	if alone {
+		p.movedAt = began
+	}
 	p.mu.Unlock()
 	if planted.Bug("M17") { // the bug: what is appended is told
 		n.emitAtAppend(data, stamp.Term, alone)
@@ -366,7 +357,7 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 		p.mu.Lock()
 		p.inFlight--
 		p.flyingBytes -= len(data)
-		p.round = time.Since(began)
+		p.round, p.movedAt = time.Since(began), time.Now()
 		p.mu.Unlock()
 		n.queue.poke()
 	})

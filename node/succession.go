@@ -39,9 +39,11 @@ func (o Orphan) before(other Orphan) bool {
 	return cmp.Or(cmp.Compare(o.Term, other.Term), cmp.Compare(o.Log, other.Log), cmp.Compare(o.ID, other.ID)) > 0
 }
 
-// Orphan is this node as one that lost a leader, or the zero Orphan if it does not follow that one.
+// Orphan is this node as one that lost a leader, or the zero Orphan if it does not follow that one. A candidate
+// has lost it too: over a long link, raft's own timeout may pass before the other voters have asked.
 func (n *Node) Orphan(leader string) Orphan {
-	if id, _ := n.Leader(); id != leader || n.raft.State() != raft.Follower || n.Failure() != nil {
+	id, _ := n.Leader()
+	if state := n.raft.State(); state != raft.Candidate && (id != leader || state != raft.Follower) || n.Failure() != nil {
 		return Orphan{}
 	}
 	stats := n.raft.Stats()

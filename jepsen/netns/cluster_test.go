@@ -210,12 +210,17 @@ func leader(t *testing.T, c *netns.Cluster, except ...int) (node int, s nemesis.
 func ready(t *testing.T, c *netns.Cluster) {
 	t.Helper()
 	eventually(t, "all nodes ready", 30*time.Second, func() bool {
+		leaders := 0 // one that was cut off leads on until its lease ends
 		for i, name := range c.Nodes() {
-			if s, err := c.Status(t.Context(), i); name != "" && (err != nil || !s.Ready) {
+			s, err := c.Status(t.Context(), i)
+			if name != "" && (err != nil || !s.Ready) {
 				return false
 			}
+			if s.Leader {
+				leaders++
+			}
 		}
-		return true
+		return leaders <= 1
 	})
 }
 

@@ -337,6 +337,7 @@ var serverBugs = []struct {
 	}},
 	{"M35", func(b *bench) bool {
 		old, _ := b.deposed()
+		b.Eventually("its lease ends", func() bool { return !b.Members[old].Server.Node().IsLeader() })
 		began := time.Now()
 		_, err := b.append(old, 30*time.Second)
 		return err != nil && time.Since(began) > 20*time.Second

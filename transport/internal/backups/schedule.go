@@ -179,7 +179,7 @@ func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.T
 		if errors.Is(err, ErrBehind) {
 			s.update(func() { s.failure = before })
 		} else if ctx.Err() == nil && time.Since(started) > startGrace {
-			s.failed(fmt.Errorf("%w; the node keeps trying, so bring a majority of the nodes back", err))
+			s.failed(fmt.Errorf("%w; the node keeps trying, so bring a majority of the nodes back, or let it catch up if they are running", err))
 		}
 		_ = concurrent.Sleep(ctx, min(firstRetry, s.Every))
 	}

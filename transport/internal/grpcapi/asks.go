@@ -168,6 +168,16 @@ func (as *asks) giveUp(id uint64, cause error) {
 	a.Wake()
 }
 
+// extend leaves each command at least a second.
+func (as *asks) extend() {
+	least := time.Now().Add(time.Second)
+	for _, a := range as.out {
+		if a.command != nil && a.deadline.Before(least) {
+			a.deadline = least
+		}
+	}
+}
+
 // expire gives up what is past its deadline, when late fired.
 func (as *asks) expire() {
 	now, next := time.Now(), time.Time{}

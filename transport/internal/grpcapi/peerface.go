@@ -99,6 +99,9 @@ func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan er
 			p.takeAll(request)
 		case <-p.asks.wake:
 		case <-p.asks.late.C:
+			if service.Replicating(p.node) {
+				p.asks.extend()
+			}
 			p.asks.expire()
 		case err := <-ended:
 			if errors.Is(err, io.EOF) {

@@ -12,7 +12,6 @@ import (
 	"raftboard/internal/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
-	"raftboard/transport/internal/peer"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/service"
@@ -199,25 +198,20 @@ func (c *session) leaveAsks() {
 	}
 }
 
-// nextLook returns when to see whether the session's calls wait for a slow link to the leader, or nil if none can.
+// nextLook returns when to see whether the session's calls wait for a slow link between the nodes, or nil if none can.
 func (c *session) nextLook() <-chan time.Time {
-	if n := c.Member.Node.Load(); c.inFlight() == len(c.waiting) || n == nil || n.IsLeader() {
+	if c.inFlight() == len(c.waiting) {
 		return nil
 	}
 	return time.After(transfer.Step)
 }
 
-// waitForLink gives forwarded commands more time while that link makes progress, and asks the client to do the same.
+// waitForLink gives commands more time while that link makes progress, and asks the client to do the same.
 func (c *session) waitForLink() {
-	if !c.Forward.Transferring() {
+	if !c.Forward.Transferring() && !service.Replicating(c.Member.Node.Load()) {
 		return
 	}
-	least := time.Now().Add(time.Second)
-	for _, a := range c.asks.out {
-		if _, forwarded := a.way.(*peer.ForwardCall); forwarded && a.deadline.Before(least) {
-			a.deadline = least
-		}
-	}
+	c.asks.extend()
 	if c.packs {
 		c.ready = append(c.ready, &wirepb.SessionResponse{Forwarding: true})
 	}

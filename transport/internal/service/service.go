@@ -266,6 +266,7 @@ func (s *Service) proposeOnce(ctx context.Context, c *boardpb.Command) (*boardpb
 
 func (s *Service) proposeHere(ctx context.Context, n *node.Node, c *boardpb.Command) *boardpb.Result {
 	began := time.Now()
+	defer excuseReplication(ctx, n)()
 	r, err := n.Propose(ctx, c)
 	if err != nil {
 		return refusal.ResultOf(err)

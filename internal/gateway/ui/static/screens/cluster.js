@@ -73,13 +73,22 @@ export function ClusterScreen() {
           "name",
         ],
         ["Lag in entries", ifReachable((node) => number(Math.max(0, committed - node.applied))), "number tight"],
-        ["Round trips", (node) => (node.round_trips ? roundTrips(node, nodes) : "–"), "number tight"],
         ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number tight"],
         ["Newest backup", ifReachable(newestBackup), "number tight"],
         ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number tight"],
         ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
       ]),
     )}
+    ${
+      nodes.length > 1 &&
+      card(
+        "Links",
+        table(nodes, (node) => node.id, [
+          ["From", (node) => node.name, "name"],
+          ["Round trips", (node) => (node.round_trips ? roundTrips(node, nodes) : "–"), "number"],
+        ]),
+      )
+    }
     ${
       cluster.memory &&
       card(

@@ -20,3 +20,6 @@ s|^stderr 'src/parser means src/src/parser here'$|stderr 'go.mod means src/go.mo
 
 # The help shows a newer commit hook than this release's manual. The hook of that manual must keep working.
 s/raftboard locks --help | grep -A1 "#!\/bin\/sh"/grep -A1 "#!\/bin\/sh" "$REPO\/docs\/locks.md"/
+
+# A backup that is being written when its directory moves fails for another reason first.
+s/^stdout \('.(failing: ..not a directory'\)$/until \1 raftboard status --local/
