@@ -7,8 +7,8 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// handoverOutage allows for a failed offer and an election, but not for a call that times out.
-const handoverOutage = 3 * time.Second
+// handoverOutage allows for an election, but not for an offer that runs into the election timeout of 2 s.
+const handoverOutage = 1900 * time.Millisecond
 
 // handedOver is B5. It reads the outage from the log and not from the clients, who may be waiting
 // for the hung node. A leader that stops itself is found by G5.

@@ -22,7 +22,7 @@ func TestAHandoverMustSucceedWithoutALongOutage(t *testing.T) {
 		"another fault explains": {end: 14 * sec, other: history.Fault{Name: "flap", Nemesis: "N4", Start: 4 * sec, End: 13 * sec}},
 	} {
 		h := &history.History{
-			Applied: []history.Applied{{At: 4 * sec}, {At: 2 * sec}},
+			Applied: []history.Applied{{At: 3 * sec}, {At: 9 * sec / 2}, {At: 3 * sec / 2}},
 			Faults:  []history.Fault{{Name: "handover", Nemesis: "N13", End: c.end, Error: c.failure}, c.other},
 		}
 		found := check.Operations(h, &check.Order{})

@@ -89,7 +89,7 @@ func boardRules() []Rule {
 		{"B2", "a removed node disturbs nobody's term"},
 		{"B3", "a node that was added soon has what the others had"},
 		{"B4", "a dropped id is never taken in again, and a lost disk means another id"},
-		{"B5", "step-down and removal work beside a dead or hung follower, and writes pause for 3 s at most"},
+		{"B5", "step-down and removal work beside a dead or hung follower, and writes pause for less than 2 s"},
 		{"I1", "the name on what was done is its caller's: the one it stated, and where credentials are checked that of its own"},
 		{"I2", "what claims to be another's, or is malformed, does nothing"},
 		{"V1", "text of others reaches a reader only between the tags of its fence, each line with its author"},
