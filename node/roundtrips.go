@@ -160,7 +160,7 @@ func (g *guardedTransport) startPingLocked(l *pingedLink) {
 		if err == nil {
 			l.failures, l.recent = 0, append(l.recent[max(len(l.recent)+1-pingsKept, 0):], took)
 		} else if l.failures++; l.unreachable() {
-			l.failures = 2
+			l.failures = 2 // an overdue ping has already shown the link as down, and it must stay so
 		}
 		l.out = false
 		g.trips.sumUpLocked()

@@ -8582,7 +8582,7 @@ type SessionResponse struct {
 	// node has those of the last one that does.
 	More  []*SessionResponse `protobuf:"bytes,20,rep,name=more,proto3" json:"more,omitempty"`
 	Packs bool               `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"` // id 0, to a first request that says so: requests may come as well
-	// id 0, only to a client that said packs: calls of this session wait for a slow link to the leader, which is making
+	// id 0, only to a client that said packs: calls of this session wait for a slow link between the nodes, which is making
 	// progress. The node repeats this several times a second, and extends their timeouts meanwhile.
 	Forwarding    bool `protobuf:"varint,22,opt,name=forwarding,proto3" json:"forwarding,omitempty"`
 	unknownFields protoimpl.UnknownFields

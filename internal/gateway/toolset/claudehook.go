@@ -72,6 +72,9 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	defer stopEarly()
 	limited, next, stop := stepByStep(ctx)
 	defer stop()
+	if a.Listener == nil { // a node ends its own calls in time, and a notice that commits during an election must not be lost
+		limited = ctx
+	}
 	var notice string
 	err := a.inLoop(limited, func(loop *client.Loop) (err error) {
 		next()
