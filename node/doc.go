@@ -39,6 +39,7 @@
 //	transfer.go    P5        a transfer of leadership that does not end
 //	succession.go  a leader whose process ended is followed at once, before any timeout
 //	silence.go     P40       a leader that a majority no longer hears is followed in the same way
+//	leaderlease.go P41       a busy follower or a stuck connection does not end the leader's lease
 //	timing.go      P34       raft's timeouts, and the node's own patience; roundtrips.go measures the links
 //	campaign.go    a node without a leader asks for pre-votes before raft would
 //	fillappend.go  a follower that is behind gets many small entries in one append

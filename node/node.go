@@ -194,6 +194,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 		return nil, err
 	}
 	n.roles = watchRoles(n.raft, cfg.Roles)
+	n.transport.position = func() (term, lastLog uint64) { return n.raft.CurrentTerm(), n.raft.LastIndex() }
 	n.loops.Go(n.transport.receive)
 	n.loops.Go(n.proposer.run)
 	n.loops.Go(n.leadLoop)

@@ -61,7 +61,7 @@ func (g *guardedTransport) runProbes(to raft.Server, p *probing) {
 // their own, so that they wait behind no entries.
 func (g *guardedTransport) sendProbe(to raft.Server, p *probing, request *raft.AppendEntriesRequest) (err error) {
 	if g.trips.to(to.ID) < nearRoundTrip {
-		return g.AppendEntries(to.ID, to.Address, request, new(raft.AppendEntriesResponse))
+		return g.sendAppend(to.ID, to.Address, request, new(raft.AppendEntriesResponse))
 	}
 	if p.pipeline == nil {
 		if p.pipeline, err = g.openPipeline(to.ID, to.Address, nil); err != nil {

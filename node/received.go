@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -15,35 +16,66 @@ func (g *guardedTransport) Consumer() <-chan raft.RPC { return g.received }
 // would panic over: a peer that is broken must not take this node with it. The bytes behind a refused
 // snapshot are no request, and end their connection.
 func (g *guardedTransport) receive() {
+	var backlog []raft.RPC // what arrived while raft was busy; each connection has one request in it at most
 	for {
-		select {
-		case rpc := <-g.Transport.Consumer():
-			if err := malformed(rpc.Command); err != nil {
-				g.log.Error("refused what a peer sent", "request", fmt.Sprintf("%T", rpc.Command), "error", err)
-				rpc.Respond(nil, err)
-				continue
+		var rpc raft.RPC
+		if len(backlog) > 0 {
+			rpc = backlog[0]
+			backlog = slices.Delete(backlog, 0, 1)
+		} else {
+			select {
+			case rpc = <-g.Transport.Consumer():
+			case <-g.closed:
+				return
 			}
-			if g.answerPing(&rpc) {
-				continue
-			}
-			g.hearing.note(rpc.Command, true)
-			if g.intercept != nil && g.intercept(&rpc) {
-				g.hearing.note(rpc.Command, false)
-				continue
-			}
+		}
+		if err := malformed(rpc.Command); err != nil {
+			g.log.Error("refused what a peer sent", "request", fmt.Sprintf("%T", rpc.Command), "error", err)
+			rpc.Respond(nil, err)
+			continue
+		}
+		if g.answerPing(&rpc) {
+			continue
+		}
+		g.hearing.note(rpc.Command, true)
+		if g.intercept == nil || !g.intercept(&rpc) {
 			if rpc.Command = commitOnlyWhatMatches(rpc.Command); g.rewrite != nil {
 				rpc.Command = g.rewrite(rpc.Command)
 			}
 			g.watchArrival(&rpc)
-			select {
-			case g.received <- rpc:
-				g.hearing.note(rpc.Command, false)
-			case <-g.closed:
-				rpc.Respond(nil, errMuted)
-				return
+			backlog = g.handOn(rpc, backlog)
+		}
+		g.hearing.note(rpc.Command, false)
+	}
+}
+
+// handOn waits until raft takes a request. If that takes long, it answers pings and heartbeats meanwhile, and adds
+// the other requests to the backlog.
+func (g *guardedTransport) handOn(rpc raft.RPC, backlog []raft.RPC) []raft.RPC {
+	select {
+	case g.received <- rpc:
+		return backlog
+	default:
+	}
+	busy := time.NewTimer(busyAfter)
+	defer busy.Stop()
+	var arriving <-chan raft.RPC
+	for {
+		select {
+		case g.received <- rpc:
+			return backlog
+		case <-busy.C:
+			if g.answerBusy(&rpc) {
+				rpc.RespChan = make(chan raft.RPCResponse, 1) // raft must still hear of its leader
+			}
+			arriving = g.Transport.Consumer()
+		case next := <-arriving:
+			if !g.answerPing(&next) && !g.answerBusy(&next) {
+				backlog = append(backlog, next)
 			}
 		case <-g.closed:
-			return
+			rpc.Respond(nil, errMuted)
+			return backlog
 		}
 	}
 }

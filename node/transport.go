@@ -67,6 +67,8 @@ type guardedTransport struct {
 
 	raftLog   *raftlog.Logger      // is told who answers
 	offerWait func() time.Duration // bounds TimeoutNow, unless it is nil
+	// position, unless it is nil, returns the current term of raft, and the end of its log.
+	position func() (term, lastLog uint64)
 	// askAgain, unless it is nil, waits and tells whether to repeat a request for a pre-vote.
 	askAgain func(term uint64) bool
 	campaign atomic.Pointer[raft.RequestPreVoteRequest] // the newest
@@ -119,14 +121,22 @@ func (g *guardedTransport) SetHeartbeatHandler(fast func(raft.RPC)) {
 	}
 }
 
-// AppendEntries numbers what it sends and notes answers. They say who is alive and how far its
+func (g *guardedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if isHeartbeat(req) {
+		return g.sendHeartbeat(id, to, req, resp)
+	}
+	return g.sendAppend(id, to, req, resp)
+}
+
+// sendAppend numbers what it sends and notes answers. They say who is alive and how far its
 // log reaches, and the read fence counts them by their numbers.
 //
 // After some failed appends raft waits up to 10 s before the next one, however long the peer
 // has been answering heartbeats again, and a restarted node would show old state for so long.
 // So an append that failed waits here for a sign of life and is then sent again. Heartbeats have
 // pauses too: a node that starts gives that sign itself, with a Hello.
-func (g *guardedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
+func (g *guardedTransport) sendAppend(id raft.ServerID, to raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if g.muted.Load() {
 		return errMuted
@@ -186,8 +196,11 @@ func (g *guardedTransport) note(id raft.ServerID, number uint64, req *raft.Appen
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	c, known := g.peers[id]
+	busy := isBusyAnswer(req, resp) // such a peer follows this term, but cannot be counted on for writes
 	if known || len(g.peers) < contactForgets {
-		c.at, c.lastLog = g.mono(), resp.LastLog
+		if !busy {
+			c.at, c.lastLog = g.mono(), resp.LastLog
+		}
 		if req.Term > c.term {
 			c.term, c.number, c.log, c.commit = req.Term, 0, 0, 0
 		}
@@ -200,7 +213,9 @@ func (g *guardedTransport) note(id raft.ServerID, number uint64, req *raft.Appen
 		}
 		g.peers[id] = c
 	}
-	g.wakeLocked(id)
+	if !busy {
+		g.wakeLocked(id)
+	}
 }
 
 // wakeLocked has appends sent again that wait for a peer.

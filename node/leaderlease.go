@@ -1,0 +1,60 @@
+package node
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A leader steps down when no majority has answered raft's own requests for the length of its lease. Where the majority
+// has no node to spare, one follower that waits for its disk, or one connection that waits for retransmissions, would
+// cause an election that mends nothing. So a busy follower answers heartbeats in raft's place, and a leader takes any
+// answer of a follower for that of a heartbeat which is overdue. No guarantee depends on the lease (RAFT P38, P41).
+
+// busyAfter is how long raft may leave a request waiting before the heartbeats behind it are answered in its place.
+const busyAfter = 100 * time.Millisecond
+
+// answerBusy answers a heartbeat of the current term, and reports whether it did. It changes nothing in raft (RAFT P1).
+// The answer may pass a read fence: raft raises its term before it votes, so this node has voted in no newer one.
+func (g *guardedTransport) answerBusy(rpc *raft.RPC) bool {
+	r, isAppend := rpc.Command.(*raft.AppendEntriesRequest)
+	if !isAppend || !isHeartbeat(r) || g.muted.Load() || g.position == nil {
+		return false
+	}
+	term, lastLog := g.position()
+	if r.Term == term {
+		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: g.header(), Term: term, LastLog: lastLog}, nil)
+	}
+	return r.Term == term
+}
+
+// isBusyAnswer tells the answer of answerBusy from raft's own, which never refuses a heartbeat of its term.
+func isBusyAnswer(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
+	return isHeartbeat(req) && !resp.Success
+}
+
+// sendHeartbeat sends a heartbeat of raft's. Once that is overdue, the next answer on another connection ends the wait.
+func (g *guardedTransport) sendHeartbeat(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	ownReq, ownResp, done := *req, new(raft.AppendEntriesResponse), make(chan error, 1) // raft uses both again
+	g.running.Go(func() { done <- g.sendAppend(id, to, &ownReq, ownResp) })
+	overdue := time.NewTimer(g.trips.to(id) + leastPatience/2)
+	defer overdue.Stop()
+	var answered <-chan struct{}
+	var before contact
+	for {
+		select {
+		case err := <-done:
+			*resp = *ownResp
+			return err
+		case <-overdue.C:
+			answered = g.order.nextAnswer()
+			before, _ = g.contact(id)
+		case <-answered:
+			answered = g.order.nextAnswer()
+			if now, _ := g.contact(id); now.term == req.Term && now.number > before.number {
+				*resp = raft.AppendEntriesResponse{Term: req.Term, Success: true}
+				return nil
+			}
+		}
+	}
+}
