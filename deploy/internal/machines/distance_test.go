@@ -99,15 +99,13 @@ func TestAWorkerOnAThinLinkBehindAProxyOutlivesTheLeader(t *testing.T) {
 		t.Fatalf("set ITEMS to a number such as 200: %v", err)
 	}
 	n := machines.New(t, "workstation", "n1", "n2", "n3", "proxy", "worker")
+	n.Separate(wan.Regions, "n1", "n2", "n3")
 	deployInSixCommands(t, n)
 	workstation, worker := n.On("workstation"), n.On("worker")
+	began := time.Now()
 	workstation.Run(fmt.Sprintf("head -c %d /dev/urandom | base64 -w %d | raftboard post --from - --format lines --key 'claims/{@row}'",
 		items*itemBytes/4*3, itemBytes))
-	// The nodes move apart only once they have the items, because TCP carries less than 1 Mbit/s at 280 ms and 1 % loss.
-	for _, name := range []string{"n2", "n3"} {
-		workstation.Eventually(fmt.Sprintf("raftboard get claims/%d --consistency stale --endpoints %s:8970 >/dev/null", items, name))
-	}
-	n.Separate(wan.Regions, "n1", "n2", "n3")
+	t.Logf("posting took %v", time.Since(began).Round(time.Second))
 	thin := behindProxy(t, n)
 	worker.Paste("raftboard login STRING", workstation.Run("raftboard invite far-worker"))
 	leader := n.On(statusFrom(t, workstation).Leader.Name)

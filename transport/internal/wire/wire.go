@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"raftboard/internal/platform"
 	"raftboard/internal/transfer"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/limits"
@@ -47,6 +49,7 @@ type Wire struct {
 	logger   hclog.Logger
 	troubles rate.Sometimes
 	expiring rate.Sometimes
+	noBBR    sync.Once
 	pin      atomic.Pointer[[sha256.Size]byte] // finding the issuer checks signatures, and clients ask for it often
 
 	renewalWarning func() string // nil if an operator renews the files
@@ -186,7 +189,16 @@ func (w *Wire) MeteredPeer(addr string, meter *transfer.Meter, more ...grpc.Dial
 func (w *Wire) dialSoon(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerDialWait)
 	defer cancel()
-	return w.dial(ctx, addr)
+	conn, err := w.dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return platform.WithBBROnLoss(conn, func(err error) {
+		w.noBBR.Do(func() {
+			w.logger.ResetNamed("").Warn("packet loss slows large writes to another node, and the kernel does not offer BBR: run modprobe tcp_bbr, and restart this node",
+				"addr", addr, "error", err)
+		})
+	}), nil
 }
 
 // DialRaft connects to the Raft port of another node.
