@@ -256,7 +256,7 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postLi
 	defer a.console.ShowProgress("")
 	opts.Progress = func(p client.Posted) {
 		sent := p.New + p.Existing
-		progress.Update("posting: %d of %d rows, %.0f a second", sent, list.Len(), float64(sent)/time.Since(began).Seconds())
+		progress.Update("posting: %d of %d rows, %s", sent, list.Len(), rateText(float64(sent)/time.Since(began).Seconds()))
 	}
 	return check.board.PostFunc(ctx, list.Len(), list.item, opts)
 }

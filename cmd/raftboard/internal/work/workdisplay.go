@@ -103,7 +103,7 @@ func (d *workDisplay) progress(p client.WorkProgress) {
 	d.latest = p
 	d.explainWaiting(p)
 	counts := workCounts(p)
-	line := fmt.Sprintf("%s  running %d  %s", counts, p.Running, rateText(p))
+	line := fmt.Sprintf("%s  running %d  %s", counts, p.Running, rateText(donePerSecond(p)))
 	switch {
 	case d.a.console.StderrTerminal && os.Getenv("TERM") != "dumb":
 		if width, _, err := term.GetSize(int(os.Stderr.Fd())); err == nil && width > 0 {
@@ -179,8 +179,8 @@ func donePerSecond(p client.WorkProgress) float64 {
 }
 
 // rateText picks a unit in which slow jobs do not show as 0.0.
-func rateText(p client.WorkProgress) string {
-	switch rate := donePerSecond(p); {
+func rateText(rate float64) string {
+	switch {
 	case rate == 0 || rate >= 1:
 		return fmt.Sprintf("%.1f/s", rate)
 	case rate*60 >= 1:
@@ -196,7 +196,7 @@ func (d *workDisplay) finish(err error) error {
 	defer d.mu.Unlock()
 	d.draw("", "")
 	p := d.latest
-	text := fmt.Sprintf("%s  %s  in %s", workCounts(p), rateText(p), render.Duration(p.Elapsed.Milliseconds()))
+	text := fmt.Sprintf("%s  %s  in %s", workCounts(p), rateText(donePerSecond(p)), render.Duration(p.Elapsed.Milliseconds()))
 	outcome := "ok"
 	var stuck *client.StuckError
 	switch {
