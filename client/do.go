@@ -50,8 +50,9 @@ type answer struct {
 	led    bool          // the node named a leader
 	leases []*Lease      // made of what the result grants; loop.go fills it in
 
-	excused   time.Duration // for how long the try outlasted its time, because its connection made progress
-	uncertain bool          // an earlier try may have been done
+	excused       time.Duration // for how long the try outlasted its time, because its connection made progress
+	electionDelay time.Duration // how much longer an election takes because the voters are far apart
+	uncertain     bool          // an earlier try may have been done
 }
 
 // verdict is what one try came to.
@@ -108,6 +109,8 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	var lost string             // what became of the last try that may have been done
 	var leaderless bool         // the last node asked was unreachable or knew no leader
 	var elected <-chan struct{} // closed if a leader was elected since the last try began
+	var electing string         // the last node that asked for more time than NoLeader
+	noLeader := c.cfg.NoLeader
 	for n := 0; ; n++ {
 		if n == 1 && !own { // the first try has less time than the call and needs no timer for it
 			var cancel context.CancelFunc
@@ -121,7 +124,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		if n > 0 && (!healthy || last.wait > 0) {
 			pause := max(last.wait, backoff(n-1, 50*time.Millisecond, time.Second))
 			if !own && leaderless {
-				pause = min(pause, c.cfg.NoLeader-time.Since(start)) // one more try, then the end
+				pause = min(pause, noLeader-time.Since(start)) // one more try, then the end
 			}
 			if err := c.restUntil(ctx, pause, elected); err != nil {
 				return c.givenUp(last, proposed, lost, err)
@@ -137,7 +140,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			d = heldTime(until)
 		}
 		if !own && leaderless {
-			d = min(d, max(c.cfg.NoLeader-time.Since(start), shortestTry))
+			d = min(d, max(noLeader-time.Since(start), shortestTry))
 		}
 		ans, v, err := c.tryReachable(ctx, ep, d, req)
 		c.lanes.record(req.apply.GetCommand(), ans.result, v == unknown)
@@ -152,6 +155,9 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			return ans, err
 		}
 		last, start = ans, start.Add(ans.excused)
+		if ans.electionDelay > 0 || ans.from == electing { // a node that is cut off says nothing about the others
+			noLeader, electing = c.cfg.NoLeader+ans.electionDelay, ans.from
+		}
 		if moved, bounded := ctx.Deadline(); bounded {
 			until = moved
 		} else {
@@ -171,11 +177,11 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 				return answer{}, unanswered(proposed, err, "the answer of %s was lost: %v", ans.from, err)
 			}
 		}
-		if ans.led && time.Since(start) > c.cfg.NoLeader { // one dead endpoint must not end a call that is only slow
+		if ans.led && time.Since(start) > noLeader { // one dead endpoint must not end a call that is only slow
 			start = time.Now()
 		}
 		leaderless = v == notDone && !ans.led // with a leader it is only busy
-		if !own && leaderless && time.Since(start) >= c.cfg.NoLeader {
+		if !own && leaderless && time.Since(start) >= noLeader {
 			return c.givenUp(last, proposed, lost, nil)
 		}
 	}
@@ -356,6 +362,7 @@ func (e *endpoint) judge(req request, resp *wirepb.SessionResponse) (answer, ver
 		leader, node = resp.GetApplied().GetLeader(), resp.GetApplied().GetNodeId()
 	}
 	ans.led = leader != nil
+	ans.electionDelay = time.Duration(max(ans.read.GetElectionDelayMs(), resp.GetApplied().GetElectionDelayMs())) * time.Millisecond
 	res := ans.result
 	switch {
 	case res == nil && ans.read == nil:

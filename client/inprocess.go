@@ -40,19 +40,22 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		return answer{}, unanswered(boardpb.Proposed_PROPOSED_NO, err, "the request ended before this call began")
 	}
 	cmd, uncertain := req.apply.GetCommand(), false
-	var lost string // what the last try that may have been done was answered
+	var lost string         // what the last try that may have been done was answered
+	var delay time.Duration // by which left was extended
 	for n := 0; ; n++ {
 		var ans answer
 		var until time.Time
 		var cutShort error
+		var delayMs int64
 		res := inprocess.Pace(ctx, func() *boardpb.Result {
 			try, cancel := transfer.WithTimeout(ctx, left)
 			defer cancel()
 			if ans.sentAt = time.Now(); req.read != nil {
 				ans.read = c.node.Read(try, req.read)
-				ans.result = ans.read.Failure
+				ans.result, delayMs = ans.read.Failure, ans.read.ElectionDelayMs
 			} else {
-				ans.result = c.node.Apply(try, req.apply).Result
+				applied := c.node.Apply(try, req.apply)
+				ans.result, delayMs = applied.Result, applied.ElectionDelayMs
 			}
 			until, _ = try.Deadline()
 			cutShort = try.Err()
@@ -66,6 +69,10 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		case boardpb.Code_CODE_UNAVAILABLE:
 			if cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
 				uncertain, lost = true, res.Message
+			}
+			if delay == 0 && !req.held && time.Until(until) <= time.Second {
+				delay = time.Duration(delayMs) * time.Millisecond
+				until = until.Add(delay)
 			}
 			// A try that the deadline cuts short would turn "not done" into "unknown".
 			if (req.repeat || !uncertain) && time.Until(until) > time.Second && c.rest(ctx, backoff(n, shortestTry, time.Second/2)) == nil {

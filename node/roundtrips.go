@@ -44,6 +44,7 @@ type pingedLink struct {
 	recent   []time.Duration
 	failures int // in a row
 	began    time.Time
+	answered time.Time
 	out      bool
 }
 
@@ -65,6 +66,27 @@ func (t *roundTrips) to(id raft.ServerID) time.Duration {
 		return slices.Min(l.recent)
 	}
 	return 0
+}
+
+// heard notes that a member has answered something else than a ping. Pings pause while a leader is silent.
+func (t *roundTrips) heard(id raft.ServerID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l := t.links[id]; l != nil {
+		l.answered = time.Now()
+	}
+}
+
+// votersHeard counts the other voters that have answered within the time between two pings.
+func (t *roundTrips) votersHeard() (count int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range t.links {
+		if l.to.Suffrage == raft.Voter && time.Since(l.answered) < pingEvery+2*pingAgainAfter {
+			count++
+		}
+	}
+	return count
 }
 
 // all returns Status.RoundTrips.
@@ -158,7 +180,7 @@ func (g *guardedTransport) startPingLocked(l *pingedLink) {
 		g.trips.mu.Lock()
 		defer g.trips.mu.Unlock()
 		if err == nil {
-			l.failures, l.recent = 0, append(l.recent[max(len(l.recent)+1-pingsKept, 0):], took)
+			l.failures, l.answered, l.recent = 0, time.Now(), append(l.recent[max(len(l.recent)+1-pingsKept, 0):], took)
 		} else if l.failures++; l.unreachable() {
 			l.failures = 2 // an overdue ping has already shown the link as down, and it must stay so
 		}

@@ -141,6 +141,9 @@ func (n *Node) succeeds(leader, why string, within time.Duration) (stands, unsur
 		asked++
 		n.loops.Go(func() {
 			o, err := n.cfg.Peers.Orphan(ctx, string(s.ID), leader)
+			if err == nil {
+				n.transport.trips.heard(s.ID)
+			}
 			answers <- answer{o, err}
 		})
 	}

@@ -49,6 +49,20 @@ func (n *Node) patience() time.Duration {
 	return min(n.nearPatience()+3*n.transport.trips.farthestVoter(), n.cfg.Timing.Heartbeat)
 }
 
+// electionTrips is how many round trips pass between a leader's last word and the first commit of the next one: three in
+// patience, one each for the poll, the pre-vote and the vote, two to match the logs, and two for a retransmission.
+const electionTrips = 10
+
+// ElectionDelay is how much longer than on a local network it takes to replace a silent leader. It is zero
+// if this node reaches no majority, because no election is then worth waiting for.
+func (n *Node) ElectionDelay() time.Duration {
+	_, needed := n.otherVoters()
+	if trip := n.transport.trips.farthestVoter(); trip >= nearRoundTrip && n.transport.trips.votersHeard() >= needed {
+		return electionTrips * min(trip, safeTimeout/2)
+	}
+	return 0
+}
+
 // silentAfter is how long a follower must have heard nothing before it counts its leader as lost. A leader that has
 // paused lately, as on an overloaded machine, gets more time.
 func (n *Node) silentAfter() time.Duration {

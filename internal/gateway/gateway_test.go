@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/client"
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
@@ -170,6 +171,43 @@ func TestAWriteRidesOutAnElectionAndIsRefusedWithoutAMajority(t *testing.T) {
 			t.Errorf("without a majority: %d %s after %v", status, body, time.Since(began))
 		}
 	})
+}
+
+func TestCallersWaitForAnElectionAmongFarNodesButNotForALostMajority(t *testing.T) {
+	faces := map[string]func(*testing.T, *gatewaytest.Cluster, int) bool{
+		"HTTP": func(t *testing.T, c *gatewaytest.Cluster, node int) bool {
+			status, _ := exchange(t, c, node, post(appendPath, "1", "Host: localhost"))
+			return status == 200
+		},
+		"Go": func(t *testing.T, c *gatewaytest.Cluster, _ int) bool {
+			_, _, err := c.Dial("ann").Board("default").List(t.Context(), "**", 1, "", client.ReadOptions{})
+			return err == nil
+		},
+	}
+	// Followers wait longer for their leader, so that the election ends as late as after some lost packets.
+	slow := clustertest.Options{Configure: func(_ int, c *transport.Config) { c.Timing.Heartbeat = 4500 * time.Millisecond }}
+	for face, succeeds := range faces {
+		gatewaytest.Run(t, slow, func(t *testing.T, c *gatewaytest.Cluster) {
+			leader := c.Leader()
+			survivor, other := (leader+1)%3, (leader+2)%3
+			for from := range 3 {
+				c.Net.SetShape(c.Members[from].Host, c.Members[(from+1)%3].Host, clustertest.Shape{Delay: 200 * time.Millisecond})
+				c.Net.SetShape(c.Members[(from+1)%3].Host, c.Members[from].Host, clustertest.Shape{Delay: 200 * time.Millisecond})
+			}
+			time.Sleep(15 * time.Second) // the nodes have measured their links
+			c.Isolate(leader)
+			began := time.Now()
+			if !succeeds(t, c, survivor) {
+				t.Errorf("%s: the call should have outlasted a slow election, and ended after %v", face, time.Since(began))
+			}
+			c.Isolate(other)
+			time.Sleep(10 * time.Second)
+			began = time.Now()
+			if succeeds(t, c, survivor) || time.Since(began) > 5*time.Second {
+				t.Errorf("%s: without a majority, the call should have been refused soon, and ended after %v", face, time.Since(began))
+			}
+		})
+	}
 }
 
 func TestANodeThatStopsAnswersRequestsThatWait(t *testing.T) {

@@ -32,6 +32,28 @@ func Excuse(ctx context.Context) {
 	}
 }
 
+// ExcuseWhile keeps the deadline of ctx a second away for as long as moving reports a transfer that makes progress, until
+// stop is called. It costs a quick call only a timer.
+func ExcuseWhile(ctx context.Context, moving func() bool) (stop func()) {
+	if elasticOf(ctx) == nil {
+		return func() {}
+	}
+	stopped := make(chan struct{})
+	late := time.AfterFunc(Step/2, func() {
+		for ctx.Err() == nil {
+			if deadline, _ := ctx.Deadline(); time.Until(deadline) < time.Second && moving() {
+				Excuse(ctx)
+			}
+			select {
+			case <-time.After(Step / 2):
+			case <-stopped:
+				return
+			}
+		}
+	})
+	return func() { late.Stop(); close(stopped) }
+}
+
 var errExpired = errors.New("the timeout has passed")
 
 // elastic takes its values from its parent and not from inner. So the contexts below it do not find inner, and take

@@ -243,12 +243,13 @@ func (x *ApplyRequest) GetCommand() *pb.Command {
 }
 
 type ApplyResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Result        *pb.Result             `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	Leader        *Leader                `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	NodeId        string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Result          *pb.Result             `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
+	Leader          *Leader                `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	NodeId          string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	ElectionDelayMs int64                  `protobuf:"varint,4,opt,name=election_delay_ms,json=electionDelayMs,proto3" json:"election_delay_ms,omitempty"` // if unavailable: how much longer the distance between the voters makes an election
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ApplyResponse) Reset() {
@@ -300,6 +301,13 @@ func (x *ApplyResponse) GetNodeId() string {
 		return x.NodeId
 	}
 	return ""
+}
+
+func (x *ApplyResponse) GetElectionDelayMs() int64 {
+	if x != nil {
+		return x.ElectionDelayMs
+	}
+	return 0
 }
 
 type ReadRequest struct {
@@ -4590,15 +4598,16 @@ func (x *AuditQuery) GetLimit() uint32 {
 }
 
 type ReadResponse struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Failure     *pb.Result             `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // set when the read was refused; its code says why
-	Rev         uint64                 `protobuf:"varint,2,opt,name=rev,proto3" json:"rev,omitempty"`        // what the answer shows
-	TMs         int64                  `protobuf:"varint,3,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
-	WallMs      int64                  `protobuf:"varint,4,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Incarnation string                 `protobuf:"bytes,5,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Leader      *Leader                `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
-	NodeId      string                 `protobuf:"bytes,7,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // who answered
-	Ended       []*pb.Ended            `protobuf:"bytes,8,rep,name=ended,proto3" json:"ended,omitempty"`
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Failure         *pb.Result             `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // set when the read was refused; its code says why
+	Rev             uint64                 `protobuf:"varint,2,opt,name=rev,proto3" json:"rev,omitempty"`        // what the answer shows
+	TMs             int64                  `protobuf:"varint,3,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
+	WallMs          int64                  `protobuf:"varint,4,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Incarnation     string                 `protobuf:"bytes,5,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Leader          *Leader                `protobuf:"bytes,6,opt,name=leader,proto3" json:"leader,omitempty"`
+	NodeId          string                 `protobuf:"bytes,7,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // who answered
+	Ended           []*pb.Ended            `protobuf:"bytes,8,rep,name=ended,proto3" json:"ended,omitempty"`
+	ElectionDelayMs int64                  `protobuf:"varint,9,opt,name=election_delay_ms,json=electionDelayMs,proto3" json:"election_delay_ms,omitempty"` // as in ApplyResponse
 	// Types that are valid to be assigned to Answer:
 	//
 	//	*ReadResponse_Get
@@ -4738,6 +4747,13 @@ func (x *ReadResponse) GetEnded() []*pb.Ended {
 		return x.Ended
 	}
 	return nil
+}
+
+func (x *ReadResponse) GetElectionDelayMs() int64 {
+	if x != nil {
+		return x.ElectionDelayMs
+	}
+	return 0
 }
 
 func (x *ReadResponse) GetAnswer() isReadResponse_Answer {
@@ -12471,11 +12487,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tgrpc_addr\x18\x03 \x01(\tR\bgrpcAddr\x12\x12\n" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\"E\n" +
 	"\fApplyRequest\x125\n" +
-	"\acommand\x18\x01 \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\"\x8a\x01\n" +
+	"\acommand\x18\x01 \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\"\xb6\x01\n" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\x90\x16\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x90\x16\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -12805,7 +12822,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xd7\x16\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x83\x17\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -12814,7 +12831,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\tR\vincarnation\x12,\n" +
 	"\x06leader\x18\x06 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\a \x01(\tR\x06nodeId\x12/\n" +
-	"\x05ended\x18\b \x03(\v2\x19.raftboard.board.v1.EndedR\x05ended\x12+\n" +
+	"\x05ended\x18\b \x03(\v2\x19.raftboard.board.v1.EndedR\x05ended\x12*\n" +
+	"\x11election_delay_ms\x18\t \x01(\x03R\x0felectionDelayMs\x12+\n" +
 	"\x03get\x18\x14 \x01(\v2\x17.raftboard.v1.GetAnswerH\x00R\x03get\x127\n" +
 	"\ahistory\x18\x15 \x01(\v2\x1b.raftboard.v1.HistoryAnswerH\x00R\ahistory\x12.\n" +
 	"\x04list\x18\x16 \x01(\v2\x18.raftboard.v1.ListAnswerH\x00R\x04list\x12.\n" +

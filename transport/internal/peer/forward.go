@@ -127,30 +127,24 @@ func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boar
 
 // await waits for the answer to a call. Near its deadline, it excuses the time that a transfer takes.
 func (f *Forwarder) await(ctx context.Context, call *ForwardCall) (*boardpb.Result, *wirepb.Leader) {
-	s, look := call.stream, time.NewTicker(transfer.Step/2)
-	defer look.Stop()
-	for {
+	defer transfer.ExcuseWhile(ctx, f.Transferring)()
+	s := call.stream
+	select {
+	case a := <-call.answer:
+		return a.Result, a.Leader
+	case <-s.ended:
 		select {
-		case <-look.C:
-			if deadline, _ := ctx.Deadline(); time.Until(deadline) < time.Second && f.Transferring() {
-				transfer.Excuse(ctx)
-			}
-		case a := <-call.answer:
+		case a := <-call.answer: // both were ready
 			return a.Result, a.Leader
-		case <-s.ended:
-			select {
-			case a := <-call.answer: // both were ready
-				return a.Result, a.Leader
-			default:
-				return s.lost(call), nil
-			}
-		case <-ctx.Done():
-			if call.abandon() {
-				return refusal.NotDone(fmt.Sprintf("the leader, node %s, could not be reached in time", s.to), "repeat it; any node will do"), nil
-			}
-			s.forget(call)
-			return refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer in time", s.to)), nil
+		default:
+			return s.lost(call), nil
 		}
+	case <-ctx.Done():
+		if call.abandon() {
+			return refusal.NotDone(fmt.Sprintf("the leader, node %s, could not be reached in time", s.to), "repeat it; any node will do"), nil
+		}
+		s.forget(call)
+		return refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer in time", s.to)), nil
 	}
 }
 

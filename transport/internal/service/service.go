@@ -266,7 +266,7 @@ func (s *Service) proposeOnce(ctx context.Context, c *boardpb.Command) (*boardpb
 
 func (s *Service) proposeHere(ctx context.Context, n *node.Node, c *boardpb.Command) *boardpb.Result {
 	began := time.Now()
-	defer excuseReplication(ctx, n)()
+	defer transfer.ExcuseWhile(ctx, func() bool { return Replicating(n) })()
 	r, err := n.Propose(ctx, c)
 	if err != nil {
 		return refusal.ResultOf(err)
@@ -280,7 +280,15 @@ func (s *Service) Applied(r *boardpb.Result, leader *wirepb.Leader) *wirepb.Appl
 	if leader == nil {
 		leader = s.member.Leader()
 	}
-	return &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: s.member.Self.Id}
+	return &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: s.member.Self.Id, ElectionDelayMs: s.electionDelayMs(r)}
+}
+
+// electionDelayMs tells a caller who finds the cluster unavailable how much longer to wait, because the voters are far apart.
+func (s *Service) electionDelayMs(r *boardpb.Result) int64 {
+	if n := s.member.Node.Load(); n != nil && r.GetCode() == boardpb.Code_CODE_UNAVAILABLE {
+		return n.ElectionDelay().Milliseconds()
+	}
+	return 0
 }
 
 // Survives does what it is given, and answers for it if it panics.
