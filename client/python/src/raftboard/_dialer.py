@@ -4,10 +4,11 @@ import asyncio
 import ssl
 
 from ._connection import Connection
-from ._proxy import Proxy, proxy_for
+from ._proxy import Proxy, is_refused, proxy_for
 
 HEAD_START = 0.2
 LONG_HEAD_START = 1.0  # Enough for a handshake with the farthest node.
+REDIAL_AFTER = 0.2
 
 
 class Dialer:
@@ -25,24 +26,31 @@ class Dialer:
         verifies = context and context.verify_mode == ssl.CERT_REQUIRED
         head_start = HEAD_START if verifies and not self.last_way else LONG_HEAD_START
         ways = [direct := asyncio.create_task(self._direct(context))]
-        winner = None
+        winner = refusal = None
+
+        def failures() -> tuple[BaseException | None, BaseException | None]:
+            return _failure(direct) or refusal, _failure(ways[1])
+
         try:
             await asyncio.wait(ways, timeout=0 if self.last_way == "proxy" else head_start)
             # A node that was reached directly has most likely stopped, and a hung proxy must not delay the failover.
             if _reached(direct) or (direct.done() and self.last_way == "direct"):
                 winner = direct
             else:
-                ways.append(asyncio.create_task(self._tunnel(proxy, context)))
-                winner = await _first_to_reach(*ways)
+                ways.append(tunnel := asyncio.create_task(self._tunnel(proxy, context)))
+                while await _hangs_after_refusal(direct, tunnel):  # The node may restart meanwhile.
+                    refusal = direct.exception()
+                    ways[0] = direct = asyncio.create_task(self._direct(context))
+                winner = await _first_to_reach(direct, tunnel)
             if not winner:
-                raise ConnectionError(proxy.cause(*map(_failure, ways)))
+                raise ConnectionError(proxy.cause(*failures()))
             self.last_way = "direct" if winner is direct else "proxy"
             return winner.result()
         finally:
             if winner:
                 self.cause = self.next_step = ""
             elif len(ways) > 1:
-                self.cause, self.next_step = proxy.cause(*map(_failure, ways)), proxy.next_step(*map(_failure, ways))
+                self.cause, self.next_step = proxy.cause(*failures()), proxy.next_step(*failures())
             for way in ways:
                 if way is not winner:
                     way.cancel()
@@ -66,6 +74,15 @@ class Dialer:
         else:
             raise connection.refusal or ConnectionError()
         return connection
+
+
+async def _hangs_after_refusal(direct: asyncio.Task[Connection], tunnel: asyncio.Task[Connection]) -> bool:
+    """Whether the node refuses the direct connection, and the proxy has still not answered a little later."""
+    await asyncio.wait([direct, tunnel], return_when=asyncio.FIRST_COMPLETED)
+    if not is_refused(_failure(direct)):
+        return False
+    await asyncio.wait([tunnel], timeout=REDIAL_AFTER)
+    return not tunnel.done()
 
 
 async def _first_to_reach(

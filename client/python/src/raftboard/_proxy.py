@@ -1,6 +1,7 @@
 """The proxy that HTTPS_PROXY names, and tunnels through it. The rules are those of the Go client."""
 
 import asyncio
+import errno
 import os
 import re
 import socket
@@ -95,7 +96,7 @@ class Proxy:
             return f"check that the nodes run, and that the proxy can resolve and reach {self._target}"
         else:
             step = f"have the proxy allow CONNECT to {self._target}; many proxies allow only port 443"
-        if isinstance(direct, ConnectionRefusedError):
+        if is_refused(direct):
             return f"if this machine needs no proxy to reach the nodes, check that they run; otherwise {step}"
         return step
 
@@ -108,6 +109,11 @@ def proxy_for(host: str, port: int) -> Proxy | None:
     if not value or any(_matches(entry.strip(), host, port) for entry in exempt):
         return None
     return Proxy(variable, value, _address(host, port))
+
+
+def is_refused(error: BaseException | None) -> bool:
+    """For a name with several addresses, asyncio keeps only the texts of their errors."""
+    return isinstance(error, ConnectionRefusedError) or f"[Errno {errno.ECONNREFUSED}]" in str(error)
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
