@@ -1,6 +1,7 @@
 package egress
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -38,11 +39,18 @@ func (e *Error) Cause() string {
 // NextStep tells a person what to do.
 func (e *Error) NextStep() string {
 	var step string
+	scheme, form := "http", "http://HOST:PORT"
+	if e.proxy.secure {
+		scheme, form = "https", "https://HOST:PORT only if it speaks TLS"
+	}
 	switch status, answered := errors.AsType[refusal](e.tunnel); {
+	case errors.As(e.tunnel, new(*tls.CertificateVerificationError)):
+		step = "check that the proxy's certificate is valid for the host in " + e.proxy.variable +
+			", and that the system or SSL_CERT_FILE has its authority"
 	case !answered:
-		step = "check that the proxy runs, and that " + e.proxy.variable + " names it as http://HOST:PORT"
+		step = "check that the proxy runs, and that " + e.proxy.variable + " names it as " + form
 	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized:
-		step = "give the proxy's user and password, as in " + e.proxy.variable + "=http://USER:PASSWORD@HOST:PORT"
+		step = "give the proxy's user and password, as in " + e.proxy.variable + "=" + scheme + "://USER:PASSWORD@HOST:PORT"
 	case status >= http.StatusInternalServerError:
 		return "check that the nodes run, and that the proxy can resolve and reach " + e.addr
 	default:

@@ -88,10 +88,17 @@ class Proxy:
         )
 
     def next_step(self, direct: BaseException | None, tunnel: BaseException | None) -> str:
-        if not isinstance(tunnel, Refusal):
-            step = f"check that the proxy runs, and that {self._variable} names it as http://HOST:PORT"
+        scheme = "https" if self._tls else "http"
+        form = "https://HOST:PORT only if it speaks TLS" if self._tls else "http://HOST:PORT"
+        if tunnel and isinstance(tunnel.__cause__, ssl.SSLCertVerificationError):
+            step = (
+                f"check that the proxy's certificate is valid for the host in {self._variable}, "
+                "and that the system or SSL_CERT_FILE has its authority"
+            )
+        elif not isinstance(tunnel, Refusal):
+            step = f"check that the proxy runs, and that {self._variable} names it as {form}"
         elif tunnel.status in (401, 407):
-            step = f"give the proxy's user and password, as in {self._variable}=http://USER:PASSWORD@HOST:PORT"
+            step = f"give the proxy's user and password, as in {self._variable}={scheme}://USER:PASSWORD@HOST:PORT"
         elif tunnel.status >= 500:
             return f"check that the nodes run, and that the proxy can resolve and reach {self._target}"
         else:
