@@ -82,16 +82,17 @@ def test_a_node_that_restarts_is_reached_while_the_proxy_hangs(
     async def check(hung: socket.socket) -> None:
         dialer = Dialer(HOST, closed.getsockname()[1], None)
         opening = asyncio.create_task(dialer.open(None))
-        asked, _ = await asyncio.get_running_loop().sock_accept(hung)  # The node has refused by now.
-        with asked:
-            closed.listen()
-            (await opening).transport.abort()
+        async with asyncio.timeout(20):
+            asked, _ = await asyncio.get_running_loop().sock_accept(hung)  # The node has refused by now.
+            with asked:
+                closed.listen()
+                (await opening).transport.abort()
         assert dialer.last_way == "direct"
 
     with socket.create_server(("127.0.0.1", 0)) as hung:
         hung.setblocking(False)
         monkeypatch.setenv("HTTPS_PROXY", f"127.0.0.1:{hung.getsockname()[1]}")
-        asyncio.run(asyncio.wait_for(check(hung), 20))
+        asyncio.run(check(hung))
 
 
 def behind_proxy(secure: Cluster, closed: socket.socket, **changes: Any) -> raftboard.Board:

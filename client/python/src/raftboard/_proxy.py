@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import inspect
 import os
 import re
 import socket
@@ -10,6 +11,7 @@ from base64 import b64encode
 from contextlib import suppress
 from http.client import responses
 from ipaddress import ip_address, ip_network
+from typing import Any
 from urllib.parse import unquote_to_bytes, urlsplit
 
 MAX_ANSWER_BYTES = 16 << 10
@@ -78,6 +80,7 @@ class Proxy:
         except BaseException:
             transport.abort()
             raise
+        _mend_nested_tls(transport)
         return transport
 
     def cause(self, direct: BaseException | None, tunnel: BaseException | None) -> str:
@@ -121,6 +124,16 @@ def proxy_for(host: str, port: int) -> Proxy | None:
 def is_refused(error: BaseException | None) -> bool:
     """For a name with several addresses, asyncio keeps only the texts of their errors."""
     return isinstance(error, ConnectionRefusedError) or f"[Errno {errno.ECONNREFUSED}]" in str(error)
+
+
+def _mend_nested_tls(transport: Any) -> None:
+    """In early releases of Python 3.11, such as Debian 12's, an error of TLS inside TLS turns into a TypeError.
+
+    The method that should close the outer layer passes on an argument too many, so the socket's method replaces it.
+    """
+    protocol: Any = getattr(transport, "_ssl_protocol", None)
+    if hasattr(protocol, "_abort") and not inspect.signature(protocol._abort).parameters:
+        transport._force_close = protocol._transport._force_close
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
