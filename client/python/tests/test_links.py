@@ -45,6 +45,19 @@ def test_large_calls_queue_and_small_ones_pass_them():
     asyncio.run(check())
 
 
+@pytest.mark.parametrize(("took", "admitted"), [(0, 4), (13, 2)])
+def test_slow_transfers_that_end_together_make_room_for_fewer(took: float, admitted: int) -> None:
+    async def check() -> None:
+        window = Window()
+        for _ in range(4):
+            window.note("", 0, len(VALUE), took)
+        calls = [asyncio.create_task(window.enter("", len(VALUE))) for _ in range(4)]
+        await calls[0]
+        assert sum(call.done() for call in calls) == admitted
+
+    asyncio.run(check())
+
+
 def test_loopback_and_listed_hosts_get_no_proxy(monkeypatch):
     monkeypatch.setenv("HTTPS_PROXY", "gate")
     monkeypatch.setenv("NO_PROXY", "Corp.test, .sub.test,10.0.0.0/8,n1:1,n2:2,fd00::1,")

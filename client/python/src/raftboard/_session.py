@@ -344,7 +344,7 @@ class Call:
             self.wait_left -= waited
             self.deadline += waited
             self._excuse(attempt)
-        self.session.window.note(request.kind, len(request.body), len(response.body))
+        self.session.window.note(request.kind, len(request.body), len(response.body), now() - sent)
         if request.kind == "claim":
             restore_values(answer, response.body)
         if answer.get("proposed") != "unknown" and answer.get("code") != "internal":

@@ -36,10 +36,14 @@ class Window:
                 self.leave(admitted.result())
             raise
 
-    def note(self, kind: str, sent: int, received: int) -> None:
+    def note(self, kind: str, sent: int, received: int, took: float) -> None:
         if kind:
             self._expected[kind] = max(received, self._expected.get(kind, 0) * 3 // 4)
-        self._carried, self._carried_at = self._lately_carried() + sent + received, now()
+        # The early bytes of a slow transfer are old by now. Counted as new, transfers that end together would
+        # make room for as many again, however thin the link.
+        age = took / TRANSIT_TIME
+        recent = -math.expm1(-age) / age if age > 0 else 1
+        self._carried, self._carried_at = self._lately_carried() + (sent + received) * recent, now()
 
     def leave(self, weight: int) -> None:
         self._used -= weight
