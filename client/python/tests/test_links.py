@@ -2,9 +2,12 @@
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
+from itertools import takewhile
 
 import pytest
+from relay import Relay
 
+from raftboard import Board
 from raftboard._proxy import proxy_for
 from raftboard._window import Window
 
@@ -28,6 +31,16 @@ def test_a_lease_outlives_the_download_of_its_input(board, relay):
         assert lease.input == lease.json["value"] == [VALUE] and lease.input is not lease.json["value"]
         lease.complete()
     assert sum(relay.carried) < 1.1 * len(VALUE)
+
+
+def test_a_result_does_not_wait_for_the_downloads_of_other_slots(board: Board, relay: Relay) -> None:
+    slots = 24
+    for item in range(slots):
+        board.post(f"claims/{item}", VALUE)
+    relay.rate = len(VALUE)
+    assert relay.board.work("claims/*", lambda lease: 1, concurrency=slots, until_empty=True).done == slots
+    before = takewhile(lambda request: b"/complete " not in request, relay.requests.queue)
+    assert 0 < sum(b"/claims " in request for request in before) < slots - 4  # Connections may overtake each other.
 
 
 def test_large_calls_queue_and_small_ones_pass_them():

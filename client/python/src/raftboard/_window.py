@@ -21,6 +21,10 @@ class Window:
         self._used = 0
         self._carried = self._carried_at = 0.0
 
+    @property
+    def has_line(self) -> bool:
+        return bool(self._line)
+
     async def enter(self, kind: str, size: int) -> int:
         """Wait for room, in the order of arrival. Pass the result to `leave`."""
         weight = self._weigh(kind, size)

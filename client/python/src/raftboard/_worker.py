@@ -273,7 +273,9 @@ class BaseWorker(ABC, Generic[C]):
         key, failures = None, 0
         while True:
             if key is None:  # A repeat under the same key needs the same body.
-                body = encode({"result": result} | (given(**claim.body) if self._chains(claim) else {}))
+                # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
+                chains = self._chains(claim) and not claim.session.window.has_line
+                body = encode({"result": result} | (given(**claim.body) if chains else {}))
             try:
                 request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
                 await self.client._run(claim.complete(request))
