@@ -328,6 +328,17 @@ func (f *field) is(num protowire.Number, kind protowire.Type) bool {
 
 // next reads a field that is a number or has a length; ok is false for any other, and for a broken one.
 func next(b []byte) (f field, rest []byte, ok bool) {
+	if len(b) >= 2 && b[0]|b[1] < 0x80 && b[0] >= 1<<3 { // most tags, and most numbers and lengths, take one byte
+		f.num, f.kind = protowire.Number(b[0]>>3), protowire.Type(b[0]&7)
+		switch end := 2 + int(b[1]); {
+		case f.kind == protowire.VarintType:
+			f.number = uint64(b[1])
+			return f, b[2:], true
+		case f.kind == protowire.BytesType && end <= len(b):
+			f.bytes = b[2:end]
+			return f, b[end:], true
+		}
+	}
 	num, kind, n := protowire.ConsumeTag(b)
 	if n < 0 {
 		return f, nil, false

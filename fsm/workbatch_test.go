@@ -338,9 +338,15 @@ func TestARetryRunsNothingIfItsAnswersAreMissingOrBroken(t *testing.T) {
 	}
 }
 
-func TestAnUnknownFieldIsFoundAnywhereInABatch(t *testing.T) {
-	c := everyStep()
-	c.GetWorkBatch().Steps[2] = stepOf("", &boardpb.Release{})
+func TestAnUnknownFieldIsFoundAnywhereInAFrequentCommand(t *testing.T) {
+	batch := everyStep()
+	batch.GetWorkBatch().Steps[2] = stepOf("", &boardpb.Release{})
+	wantUnknownFieldsFound(t, batch)
+	wantUnknownFieldsFound(t, &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{}}})
+	wantUnknownFieldsFound(t, &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{}}})
+}
+
+func wantUnknownFieldsFound(t *testing.T, c *boardpb.Command) {
 	c.Hooked = &boardpb.Hooked{}
 	var visit func(m protoreflect.Message)
 	visit = func(m protoreflect.Message) {
@@ -361,7 +367,7 @@ func TestAnUnknownFieldIsFoundAnywhereInABatch(t *testing.T) {
 		}
 	}
 	if visit(c.ProtoReflect()); board.Unknown(c) != "" {
-		t.Error("a batch without one was refused")
+		t.Error("a command without one was refused")
 	}
 }
 

@@ -248,7 +248,7 @@ func Unknown(c *boardpb.Command) string {
 	if c.Op == nil && len(c.ProtoReflect().GetUnknown()) == 0 {
 		return "op"
 	}
-	if o := c.GetWorkBatch(); o != nil && allKnown(c, o) {
+	if allKnown(c) {
 		return ""
 	}
 	return unknownIn(c.ProtoReflect(), "command")

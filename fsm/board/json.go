@@ -246,11 +246,14 @@ func (s *jsonScan) text() (escaped, ok bool) {
 }
 
 // plainPrefix counts, eight at a time, the leading bytes that are ASCII and no control character, quote or backslash.
+// Inside its caller, the loop would have no registers left for its constants.
+//
+//go:noinline
 func plainPrefix(b []byte) (n int) {
 	const ones = 0x0101010101010101
 	for ; n+8 <= len(b); n += 8 {
 		// Each subtraction sets the high bit of the first byte that is below its operand.
-		w := binary.LittleEndian.Uint64(b[n:])
+		w := binary.LittleEndian.Uint64(b[n : n+8])
 		if (w|(w-ones*' ')|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&(ones*0x80) != 0 {
 			break
 		}

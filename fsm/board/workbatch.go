@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
@@ -109,28 +107,6 @@ func CheckStep(c *boardpb.Command) *boardpb.Result {
 	}
 	op, o := operationOf(c.Op)
 	return firstBad(op.check(o), op.checkWith(c, o))
-}
-
-// allKnown tells that no message of a work batch has an unknown field. It is many times faster than unknownIn.
-func allKnown(c *boardpb.Command, o *boardpb.WorkBatch) bool {
-	known := func(m proto.Message) bool { return len(m.ProtoReflect().GetUnknown()) == 0 }
-	for _, step := range o.Steps {
-		var ok bool
-		switch op := step.GetOp().(type) {
-		case *boardpb.WorkStep_Complete:
-			ok = known(op.Complete) && (op.Complete.GetNext() == nil || known(op.Complete.Next))
-		case *boardpb.WorkStep_Fail:
-			ok = known(op.Fail)
-		case *boardpb.WorkStep_Release:
-			ok = known(op.Release)
-		case *boardpb.WorkStep_ClaimNext:
-			ok = known(op.ClaimNext)
-		}
-		if !ok || !known(step) {
-			return false
-		}
-	}
-	return known(c) && known(c.Actor) && known(c.Hooked) && known(o)
 }
 
 // Admit refuses the current step for its form or for the scope of the credential, or returns nil.

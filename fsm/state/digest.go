@@ -53,7 +53,12 @@ func (e *encoder) i64(v int64) { e.u64(uint64(v<<1 ^ v>>63)) }
 
 //go:noinline
 func (e *encoder) str(s string) {
-	if e.u64(uint64(len(s))); s != "" {
+	if len(s) < 0x80 {
+		e.b = append(e.b, byte(len(s)))
+	} else {
+		e.u64(uint64(len(s)))
+	}
+	if s != "" {
 		e.b = append(e.b, s...)
 	}
 }

@@ -163,7 +163,7 @@ func (c *session) settle(ctx context.Context) {
 			continue
 		}
 		s.Leave()
-		answer := &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: c.Member.Self.Id}
+		answer := &wirepb.ApplyResponse{Result: limits.FitResultOf(a.command, r), Leader: leader, NodeId: c.Member.Self.Id}
 		s.ReadResult(ctx, a.command, answer.Result)
 		c.Metrics.Wrote(metrics.Session, a.command, answer.Result, took)
 		c.ready = append(c.ready, answerApplied(a.id, answer))

@@ -17,6 +17,15 @@ import (
 // every other call of it (TRIALS T-57).
 const MaxAnswerBytes = MaxMessageBytes - 64<<10
 
+// FitResultOf is FitResult, but does not measure the answer to a plain write, which is always small. Measuring a
+// Result costs as much as encoding it.
+func FitResultOf(c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
+	if (c.GetSet() != nil || c.GetAppend() != nil) && r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && len(r.Ended) == 0 {
+		return r
+	}
+	return FitResult(r)
+}
+
 // FitResult answers r, or what is said instead of a Result that is too large to send. What
 // a command did is not undone by that: the refusal keeps the outcome, the rev and the times.
 func FitResult(r *boardpb.Result) *boardpb.Result {
