@@ -59,6 +59,9 @@ func TestAClusterAcrossRegionsKeepsItsLeaderWithDefaultSettings(t *testing.T) {
 	t.Parallel()
 	n := machines.New(t, "workstation", "n1", "n2", "n3")
 	far := n.Separate(wan.Regions, "n1", "n2", "n3")
+	for _, name := range []string{"n1", "n2", "n3"} { // as on a kernel without BBR
+		n.On(name).Run("for to in $(ip -o route show dev wan0 | cut -d' ' -f1); do ip route change $to dev wan0 congctl lock cubic; done")
+	}
 	deployInSixCommands(t, n)
 	if far.Carried() == 0 {
 		t.Fatal("the nodes bypassed the delayed links")
@@ -72,6 +75,14 @@ func TestAClusterAcrossRegionsKeepsItsLeaderWithDefaultSettings(t *testing.T) {
 	n.On("n1").Run("kill -KILL $(<pid)") // the two that remain are 280 ms apart
 	workstation.Run("raftboard append facts/beat 1 --leader-wait 1m")
 	wantNoElection(t, workstation)
+
+	leader := n.On(statusFrom(t, workstation).Leader.Name)
+	for try := 0; !strings.Contains(leader.Run("cat /var/lib/standins/journal"), "run modprobe tcp_bbr"); try++ {
+		if try == 40 { // the warning needs a lost packet first
+			t.Fatal("the leader did not warn that it lacks BBR")
+		}
+		workstation.Run("raftboard append facts/large '\"" + strings.Repeat("x", 40_000) + "\"'")
+	}
 }
 
 // behindProxy leaves the machine worker only a link of 10 Mbit/s to the machine proxy, and starts tinyproxy there.
