@@ -1,6 +1,8 @@
 package node_test
 
 import (
+	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -45,6 +47,25 @@ func TestAFollowerThatWaitsForItsDiskKeepsItsLeader(t *testing.T) {
 		if _, now := leader.Node.Leader(); err != nil || now != term {
 			t.Errorf("the term went from %d to %d, and the write returned %v", term, now, err)
 		}
+	})
+}
+
+func TestAVoterIsNotDemotedWhileTheOtherWaitsForItsDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, nodetest.Options{})
+		leader := c.WaitLeader()
+		c.WaitSame()
+		busy, well := c.Members[(leader.Index+1)%3], c.Members[(leader.Index+2)%3]
+		busy.Disk.Hold(true)
+		defer busy.Disk.Hold(false)
+		mustPropose(t, leader.Node, create("before"))
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if err := leader.Node.Demote(ctx, well.ID); err == nil || !strings.Contains(err.Error(), "no majority") {
+			t.Errorf("the demotion should have been refused, and returned %v", err)
+		}
+		mustPropose(t, leader.Node, create("after"))
 	})
 }
 

@@ -319,7 +319,8 @@ func (n *Node) mayLose(ctx context.Context, rec *boardpb.Node, id raft.ServerID,
 	spare := (voters - 1) / 2
 	silent := n.silentAmong(ctx, peers, len(peers)-spare)
 	if len(silent) > spare && !n.hearsMajority() { // its lease is about to end, and the advice is another then
-		n.poll(ctx, func() bool { return !n.IsLeader() || n.hearsMajority() })
+		ends := time.Now().Add(2 * n.cfg.Timing.Lease) // but a voter that is only busy keeps the lease going
+		n.poll(ctx, func() bool { return !n.IsLeader() || n.hearsMajority() || time.Now().After(ends) })
 	}
 	if err := n.mayPropose(); err != nil || len(silent) <= spare {
 		return err

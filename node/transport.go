@@ -98,6 +98,7 @@ type contact struct {
 	lastLog uint64
 	term    uint64 // the newest in which it acknowledged something,
 	number  uint64 // and the highest number of that
+	free    uint64 // and of what it answered without being busy
 	log     uint64 // how far its log is the leader's of that term,
 	commit  uint64 // and how much of it the peer knows as committed
 	fillTo  int    // bytes: see fillAppend
@@ -114,7 +115,7 @@ func guardTransport(tr Transport, mono func() time.Duration) *guardedTransport {
 
 // SetHeartbeatHandler ignores the handler: heartbeats then go through raft's main goroutine
 // like any other request, so a deposed leader cannot take a new term while it still writes
-// (RAFT P1, hashicorp/raft#695).
+// (RAFT P1, hashicorp/raft#695). While that goroutine is busy, answerBusy answers them without a change to raft.
 func (g *guardedTransport) SetHeartbeatHandler(fast func(raft.RPC)) {
 	if planted.Bug("M20") {
 		g.Transport.SetHeartbeatHandler(fast)
@@ -202,10 +203,12 @@ func (g *guardedTransport) note(id raft.ServerID, number uint64, req *raft.Appen
 			c.at, c.lastLog = g.mono(), resp.LastLog
 		}
 		if req.Term > c.term {
-			c.term, c.number, c.log, c.commit = req.Term, 0, 0, 0
+			c.term, c.number, c.free, c.log, c.commit = req.Term, 0, 0, 0, 0
 		}
 		if req.Term == c.term {
-			c.number = max(c.number, number)
+			if c.number = max(c.number, number); !busy {
+				c.free = max(c.free, number)
+			}
 			if resp.Success {
 				g.agreed(&c, req)
 				c.refuses = c.refuses && isHeartbeat(req)
