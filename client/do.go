@@ -22,6 +22,9 @@ import (
 // connection makes progress.
 const firstTry = 2 * time.Second
 
+// majorityKnownAfter is how soon a node notices that it no longer reaches a majority.
+const majorityKnownAfter = 3 * time.Second
+
 // shortestTry is what even a nearly spent call gives a node to answer.
 const shortestTry = 50 * time.Millisecond
 
@@ -155,7 +158,9 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			return ans, err
 		}
 		last, start = ans, start.Add(ans.excused)
-		if ans.electionDelay > 0 || ans.from == electing { // a node that is cut off says nothing about the others
+		// An early answer may come from a node that has yet to notice the loss of its majority. One that is cut off
+		// says nothing about the others.
+		if late := time.Since(start) >= min(c.cfg.NoLeader*3/4, majorityKnownAfter); ans.electionDelay > 0 && late || ans.electionDelay == 0 && ans.from == electing {
 			noLeader, electing = c.cfg.NoLeader+ans.electionDelay, ans.from
 		}
 		if moved, bounded := ctx.Deadline(); bounded {

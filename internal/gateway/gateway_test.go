@@ -173,6 +173,16 @@ func TestAWriteRidesOutAnElectionAndIsRefusedWithoutAMajority(t *testing.T) {
 	})
 }
 
+// moveApart puts 400 ms between the nodes, and lets them measure that.
+func moveApart(c *gatewaytest.Cluster) {
+	for i, from := range c.Members {
+		to, shape := c.Members[(i+1)%3], clustertest.Shape{Delay: 200 * time.Millisecond}
+		c.Net.SetShape(from.Host, to.Host, shape)
+		c.Net.SetShape(to.Host, from.Host, shape)
+	}
+	time.Sleep(15 * time.Second)
+}
+
 func TestCallersWaitForAnElectionAmongFarNodesButNotForALostMajority(t *testing.T) {
 	faces := map[string]func(*testing.T, *gatewaytest.Cluster, int) bool{
 		"HTTP": func(t *testing.T, c *gatewaytest.Cluster, node int) bool {
@@ -189,21 +199,22 @@ func TestCallersWaitForAnElectionAmongFarNodesButNotForALostMajority(t *testing.
 	for face, succeeds := range faces {
 		gatewaytest.Run(t, slow, func(t *testing.T, c *gatewaytest.Cluster) {
 			leader := c.Leader()
-			survivor, other := (leader+1)%3, (leader+2)%3
-			for from := range 3 {
-				c.Net.SetShape(c.Members[from].Host, c.Members[(from+1)%3].Host, clustertest.Shape{Delay: 200 * time.Millisecond})
-				c.Net.SetShape(c.Members[(from+1)%3].Host, c.Members[from].Host, clustertest.Shape{Delay: 200 * time.Millisecond})
-			}
-			time.Sleep(15 * time.Second) // the nodes have measured their links
+			survivor := (leader + 1) % 3
+			moveApart(c)
 			c.Isolate(leader)
 			began := time.Now()
 			if !succeeds(t, c, survivor) {
 				t.Errorf("%s: the call should have outlasted a slow election, and ended after %v", face, time.Since(began))
 			}
-			c.Isolate(other)
-			time.Sleep(10 * time.Second)
-			began = time.Now()
-			if succeeds(t, c, survivor) || time.Since(began) > 5*time.Second {
+		})
+		gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
+			follower := c.Follower()
+			moveApart(c)
+			c.Isolate(0)
+			c.Isolate(1)
+			time.Sleep(time.Second) // the nodes have not noticed yet
+			began := time.Now()
+			if succeeds(t, c, follower) || time.Since(began) > 5*time.Second {
 				t.Errorf("%s: without a majority, the call should have been refused soon, and ended after %v", face, time.Since(began))
 			}
 		})
