@@ -75,13 +75,24 @@ func TestAClusterAcrossRegionsKeepsItsLeaderWithDefaultSettings(t *testing.T) {
 	n.On("n1").Run("kill -KILL $(<pid)") // the two that remain are 280 ms apart
 	workstation.Run("raftboard append facts/beat 1 --leader-wait 1m")
 	wantNoElection(t, workstation)
+	wantAdviceToLoadBBR(t, n, statusFrom(t, workstation).Leader.Name)
+}
 
-	leader := n.On(statusFrom(t, workstation).Leader.Name)
-	for try := 0; !strings.Contains(leader.Run("cat /var/lib/standins/journal"), "run modprobe tcp_bbr"); try++ {
-		if try == 40 { // the warning needs a lost packet first
-			t.Fatal("the leader did not warn that it lacks BBR")
+// wantAdviceToLoadBBR has the leader send a large value on a connection that it dialled, and its follower on one that it accepted.
+func wantAdviceToLoadBBR(t *testing.T, n *machines.Network, leaderName string) {
+	t.Helper()
+	followerName := map[string]string{"n2": "n3", "n3": "n2"}[leaderName]
+	workstation, leader := n.On("workstation"), n.On(leaderName)
+	leader.Paste("raftboard login STRING", workstation.Run("raftboard invite reader"))
+	warned := func(m *machines.Machine) bool {
+		return strings.Contains(m.Run("cat /var/lib/standins/journal"), "run modprobe tcp_bbr")
+	}
+	for try := 0; !warned(leader) || !warned(n.On(followerName)); try++ {
+		if try == 20 { // a warning needs a lost packet first
+			t.Fatal("a node did not warn that it lacks BBR")
 		}
-		workstation.Run("raftboard append facts/large '\"" + strings.Repeat("x", 40_000) + "\"'")
+		workstation.Run(fmt.Sprintf(`printf '"%%0300000d"' 0 | raftboard append facts/large%d -`, try))
+		leader.Run(fmt.Sprintf("raftboard get facts/large%d --endpoints %s:8970 --consistency stale >/dev/null || true", try, followerName))
 	}
 }
 

@@ -23,7 +23,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/platform"
 	"raftboard/internal/transfer"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/limits"
@@ -147,7 +146,8 @@ func (w *Wire) Trouble(what, addr string, err error) {
 
 // GrpcPort is what the gRPC port answers with.
 func (w *Wire) GrpcPort() credentials.TransportCredentials {
-	return certs.Server(w.Files, func(from net.Addr, err error) { w.Trouble("refused a connection to the gRPC port", from.String(), err) })
+	refused := func(from net.Addr, err error) { w.Trouble("refused a connection to the gRPC port", from.String(), err) }
+	return bbrCredentials{certs.Server(w.Files, refused), w}
 }
 
 // toPeer is what the gRPC port of another node is dialled with.
@@ -168,7 +168,7 @@ func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, err
 // MeteredPeer is Peer with a meter that counts the connection's bytes.
 func (w *Wire) MeteredPeer(addr string, meter *transfer.Meter, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
-		grpc.WithTransportCredentials(meter.Under(w.toPeer(addr))),
+		grpc.WithTransportCredentials(bbrCredentials{meter.Under(w.toPeer(addr)), w}),
 		grpc.WithContextDialer(w.dialSoon),
 		grpc.WithStaticStreamWindowSize(limits.ReceiveWindow), grpc.WithStaticConnWindowSize(limits.ReceiveWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(limits.MaxMessageBytes), grpc.MaxCallSendMsgSize(limits.MaxMessageBytes)),
@@ -189,16 +189,7 @@ func (w *Wire) MeteredPeer(addr string, meter *transfer.Meter, more ...grpc.Dial
 func (w *Wire) dialSoon(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerDialWait)
 	defer cancel()
-	conn, err := w.dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	return platform.WithBBROnLoss(conn, func(err error) {
-		w.noBBR.Do(func() {
-			w.logger.ResetNamed("").Warn("packet loss slows large writes to another node, and the kernel does not offer BBR: run modprobe tcp_bbr, and restart this node",
-				"addr", addr, "error", err)
-		})
-	}), nil
+	return w.dial(ctx, addr)
 }
 
 // DialRaft connects to the Raft port of another node.
@@ -207,7 +198,7 @@ func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn = certs.Look(conn, w.Files != nil, false)
+	conn = certs.Look(w.withBBR(conn), w.Files != nil, false)
 	if w.Files == nil {
 		return conn, nil
 	}
