@@ -454,6 +454,21 @@ func TestStatusNamesWhoDoesNotAnswerWithinABound(t *testing.T) {
 	})
 }
 
+func TestStatusShowsAnElectionThatEndedWhileItWaitedForTheOldLeader(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		old, asked := c.Leader(), c.Follower()
+		time.Sleep(5 * time.Second) // the nodes have measured their links
+		c.Isolate(old)
+		s := clusterStatus(t, c, asked)
+		leads := func(n *wirepb.NodeState) bool { return n.Role == "leader" && n.Id == s.Leader.GetNodeId() }
+		if !slices.ContainsFunc(s.Nodes, leads) {
+			t.Errorf("the status does not show the new leader: %v", s)
+		}
+	})
+}
+
 func TestStatusNamesANodeWhosePlaceAnotherOneTook(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {

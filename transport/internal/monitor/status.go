@@ -76,6 +76,14 @@ func (s *Monitor) Members() *wirepb.MembersResponse {
 }
 
 func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
+	answer := s.gatherStatus(ctx, actor, local)
+	if s.Member.Leader().GetTerm() != answer.Leader.GetTerm() { // the wait for a dead leader can outlast its replacement
+		return s.gatherStatus(ctx, actor, local)
+	}
+	return answer
+}
+
+func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
 	answer := &wirepb.StatusResponse{NodeId: s.Member.Self.Id, Leader: s.Member.Leader(), Health: "no leader"}
 	answer.ClusterId, answer.ClusterName = s.Member.Identity()
 	if s.Exposed {
