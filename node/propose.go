@@ -99,9 +99,9 @@ func (e Enqueued) GiveUp(cause error) error { return e.n.giveUp(e.p, cause) }
 
 func (n *Node) giveUp(p *proposal, cause error) error {
 	if n.queue.withdraw(p) {
-		return &NotDone{Why: "the caller gave up before the command was proposed", Cause: cause}
+		return &NotDone{Why: "the call ended before the command was proposed", Cause: cause}
 	}
-	return &Unknown{Why: "the caller gave up after the command was proposed", Cause: cause}
+	return &Unknown{Why: "the call ended while the command waited for a majority", Cause: cause}
 }
 
 // mayPropose says why this node takes no commands now, or nil.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"raftboard/client"
@@ -174,6 +175,9 @@ func (rem *Remote) reach(ctx context.Context) error {
 		hint = "start the nodes of this cluster again (raftboard serve); if they have all moved, run raftboard login with a new string"
 	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
+	}
+	if errors.Is(errors.Join(causes...), syscall.ENETUNREACH) {
+		hint = "this machine has no route to the nodes: check its network, or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
 	}
 	// In Codex's sandbox the lookup of a name fails first, with an error that does not show the refusal.
 	if errors.Is(errors.Join(causes...), os.ErrPermission) || os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") != "" {
