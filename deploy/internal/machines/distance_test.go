@@ -149,8 +149,14 @@ func TestAWorkerOnAThinLinkBehindAProxyOutlivesTheLeader(t *testing.T) {
 	if started := strings.Count(worker.Run("cat started"), "\n"); started != items {
 		t.Errorf("the command ran %d times for %d items", started, items)
 	}
+	wantFirstAttempts(t, workstation, items, itemBytes)
+}
+
+// wantFirstAttempts checks that the result of each item is the size of its input.
+func wantFirstAttempts(t *testing.T, m *machines.Machine, items, itemBytes int) {
+	t.Helper()
 	clean := 0
-	for line := range strings.Lines(workstation.Run("raftboard results 'claims/*' -o jsonl 2>/dev/null")) {
+	for line := range strings.Lines(m.Run("raftboard results 'claims/*' -o jsonl 2>/dev/null")) {
 		var item struct{ Result, Attempts int }
 		if err := json.Unmarshal([]byte(line), &item); err != nil {
 			t.Fatal(err)

@@ -4,11 +4,9 @@ package machines_test
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -44,17 +42,5 @@ print(raftboard.Board().work("claims/*", lambda lease: len(lease.input), concurr
 	if moved < 1 || moved > 1.2 {
 		t.Error("the link should carry from 1 to 1.2 times the payload")
 	}
-	clean := 0
-	for line := range strings.Lines(n1.Run("raftboard results 'claims/*' -o jsonl 2>/dev/null")) {
-		var item struct{ Result, Attempts int }
-		if err := json.Unmarshal([]byte(line), &item); err != nil {
-			t.Fatal(err)
-		}
-		if item.Result == itemBytes && item.Attempts == 1 { // a lost lease costs an attempt
-			clean++
-		}
-	}
-	if clean != items {
-		t.Errorf("%d of %d items got the right result in their first attempt", clean, items)
-	}
+	wantFirstAttempts(t, n1, items, itemBytes)
 }
