@@ -8,8 +8,8 @@ import (
 
 // A leader steps down when no majority has answered raft's own requests for the length of its lease. Where the majority
 // has no node to spare, one follower that waits for its disk, or one connection that waits for retransmissions, would
-// cause an election that mends nothing. So a busy follower answers heartbeats in raft's place, and a leader takes any
-// answer of a follower for that of a heartbeat which is overdue. No guarantee depends on the lease (RAFT P38, P41).
+// cause an election that mends nothing. So a busy follower answers heartbeats in raft's place, and once a heartbeat
+// is overdue, the leader accepts any other answer of that follower. No guarantee depends on the lease (RAFT P38, P41).
 
 // busyAfter is how long raft may leave a request waiting before the heartbeats behind it are answered in its place.
 const busyAfter = 100 * time.Millisecond

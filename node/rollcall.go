@@ -27,7 +27,7 @@ func (n *Node) beginRollCall() rollCall {
 // began, is not busy, and holds the leader's log up to an index.
 func (r rollCall) answered(id raft.ServerID, index uint64) bool {
 	c, _ := r.n.transport.contact(id)
-	return c.term == r.term && c.free > r.after && c.log >= index
+	return c.term == r.term && c.notBusy > r.after && c.log >= index
 }
 
 // await reports whether done came true before ctx or this node's leadership ended.

@@ -68,7 +68,7 @@ func (t *roundTrips) to(id raft.ServerID) time.Duration {
 	return 0
 }
 
-// heard notes that a member has answered something else than a ping. Pings pause while a leader is silent.
+// heard notes that a member has answered a request other than a ping. Pings pause while a leader is silent.
 func (t *roundTrips) heard(id raft.ServerID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -98,7 +98,7 @@ type contact struct {
 	lastLog uint64
 	term    uint64 // the newest in which it acknowledged something,
 	number  uint64 // and the highest number of that
-	free    uint64 // and of what it answered without being busy
+	notBusy uint64 // the highest number that it answered while it was not busy
 	log     uint64 // how far its log is the leader's of that term,
 	commit  uint64 // and how much of it the peer knows as committed
 	fillTo  int    // bytes: see fillAppend
@@ -203,11 +203,11 @@ func (g *guardedTransport) note(id raft.ServerID, number uint64, req *raft.Appen
 			c.at, c.lastLog = g.mono(), resp.LastLog
 		}
 		if req.Term > c.term {
-			c.term, c.number, c.free, c.log, c.commit = req.Term, 0, 0, 0, 0
+			c.term, c.number, c.notBusy, c.log, c.commit = req.Term, 0, 0, 0, 0
 		}
 		if req.Term == c.term {
 			if c.number = max(c.number, number); !busy {
-				c.free = max(c.free, number)
+				c.notBusy = max(c.notBusy, number)
 			}
 			if resp.Success {
 				g.agreed(&c, req)

@@ -16,7 +16,7 @@ const (
 
 // WithBBROnLoss returns a connection that changes to the congestion control BBR once losses on a long link hold its data back.
 // CUBIC, the usual one, takes each loss for a full link, and carries less than 1 Mbit/s at 280 ms and 1 % loss. BBR does not
-// start at once, because its pacing delays bursts of small writes. refused is told if the kernel does not allow the change.
+// start at once, because its pacing can delay bursts of small writes. refused is told if the kernel does not allow the change.
 func WithBBROnLoss(conn net.Conn, refused func(error)) net.Conn {
 	tcp, isTCP := conn.(*net.TCPConn)
 	if !isTCP {

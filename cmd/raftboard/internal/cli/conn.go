@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -176,7 +177,8 @@ func (rem *Remote) reach(ctx context.Context) error {
 	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
 	}
-	if errors.Is(errors.Join(causes...), syscall.ENETUNREACH) {
+	hasRoute := func(err error) bool { return !errors.Is(err, syscall.ENETUNREACH) }
+	if !slices.ContainsFunc(causes, hasRoute) {
 		hint = "this machine has no route to the nodes: check its network, or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
 	}
 	// In Codex's sandbox the lookup of a name fails first, with an error that does not show the refusal.
