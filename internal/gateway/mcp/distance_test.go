@@ -36,12 +36,13 @@ func TestRoundTripsOfEachTool(t *testing.T) {
 		h.call("bb_list", nil, "")
 		time.Sleep(time.Second)
 		moveAway(c)
-		takes := func(want int, tool string, input args, answer string) string {
+		// The node may serve calls that overlap in either order, and one order can save a round trip.
+		takes := func(most int, tool string, input args, answer string) string {
 			t.Helper()
 			began := time.Now()
 			got := h.call(tool, input, answer)
-			if trips := int(time.Since(began) / roundTrip); trips != want {
-				t.Errorf("%s took %d round trips, want %d", tool, trips, want)
+			if trips := int(time.Since(began) / roundTrip); trips < 1 || trips > most {
+				t.Errorf("%s took %d round trips, want 1 to %d", tool, trips, most)
 			}
 			return got
 		}
