@@ -22,11 +22,11 @@ import (
 // connection makes progress.
 const firstTry = 2 * time.Second
 
-// majorityKnownAfter is how soon a node notices that it no longer reaches a majority.
-const majorityKnownAfter = 3 * time.Second
-
 // shortestTry is what even a nearly spent call gives a node to answer.
 const shortestTry = 50 * time.Millisecond
+
+// wayBack is how long a far node's answer may arrive after its try. To miss it would turn "not done" into "unknown".
+const wayBack = 400 * time.Millisecond
 
 // request is one call as do.go sees it: what to send, and what may be done with it.
 type request struct {
@@ -39,7 +39,8 @@ type request struct {
 	held       bool // the server may take as long as the try lasts
 	omitValues bool // of grants
 	want       place
-	late       *lateAnswers // nil: an answer that comes after its try is dropped
+	grace      time.Duration // how long the answer may arrive after the time of the try
+	late       *lateAnswers  // nil: an answer that comes after its try is dropped
 }
 
 // answer is what came back. sentAt is the moment before the try that was answered was
@@ -110,10 +111,8 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	proposed := boardpb.Proposed_PROPOSED_NO
 	var last answer
 	var lost string             // what became of the last try that may have been done
-	var leaderless bool         // the last node asked was unreachable or knew no leader
 	var elected <-chan struct{} // closed if a leader was elected since the last try began
-	var electing string         // the last node that asked for more time than NoLeader
-	noLeader := c.cfg.NoLeader
+	wait := leaderWait{usual: c.cfg.NoLeader, limit: c.cfg.NoLeader, start: start}
 	for n := 0; ; n++ {
 		if n == 1 && !own { // the first try has less time than the call and needs no timer for it
 			var cancel context.CancelFunc
@@ -126,8 +125,8 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		ep, healthy, next := c.routes.pickUntilElection(req.want)
 		if n > 0 && (!healthy || last.wait > 0) {
 			pause := max(last.wait, backoff(n-1, 50*time.Millisecond, time.Second))
-			if !own && leaderless {
-				pause = min(pause, noLeader-time.Since(start)) // one more try, then the end
+			if !own {
+				pause = wait.fitPause(pause)
 			}
 			if err := c.restUntil(ctx, pause, elected); err != nil {
 				return c.givenUp(last, proposed, lost, err)
@@ -142,8 +141,8 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		if req.held {
 			d = heldTime(until)
 		}
-		if !own && leaderless {
-			d = min(d, max(noLeader-time.Since(start), shortestTry))
+		if !own && n > 0 {
+			d, req.grace = wait.fitTry(d, req.held, until)
 		}
 		ans, v, err := c.tryReachable(ctx, ep, d, req)
 		c.lanes.record(req.apply.GetCommand(), ans.result, v == unknown)
@@ -157,12 +156,8 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			ans.uncertain = proposed == boardpb.Proposed_PROPOSED_UNKNOWN
 			return ans, err
 		}
-		last, start = ans, start.Add(ans.excused)
-		// An early answer may come from a node that has yet to notice the loss of its majority. One that is cut off
-		// says nothing about the others.
-		if late := time.Since(start) >= min(c.cfg.NoLeader*3/4, majorityKnownAfter); ans.electionDelay > 0 && late || ans.electionDelay == 0 && ans.from == electing {
-			noLeader, electing = c.cfg.NoLeader+ans.electionDelay, ans.from
-		}
+		last = ans
+		wait.note(ans, v, concurrent.Closed(elected))
 		if moved, bounded := ctx.Deadline(); bounded {
 			until = moved
 		} else {
@@ -182,11 +177,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 				return answer{}, unanswered(proposed, err, "the answer of %s was lost: %v", ans.from, err)
 			}
 		}
-		if ans.led && time.Since(start) > noLeader { // one dead endpoint must not end a call that is only slow
-			start = time.Now()
-		}
-		leaderless = v == notDone && !ans.led // with a leader it is only busy
-		if !own && leaderless && time.Since(start) >= noLeader {
+		if !own && wait.over() {
 			return c.givenUp(last, proposed, lost, nil)
 		}
 	}
@@ -259,6 +250,9 @@ func (c *Client) tryReachable(ctx context.Context, ep *endpoint, d time.Duration
 	if ep, err = c.routes.firstReachable(ctx, ep, d); err != nil {
 		return answer{}, notDone, err
 	}
+	if !req.held && c.routes.far.Load() {
+		req.grace = max(req.grace, min(d/5, wayBack))
+	}
 	d = max(d-time.Since(began), shortestTry)
 	if req.late != nil && !ep.proxied.Load() { // behind a proxy, a second copy can reach another node
 		ans, v, err = ep.tryAndListen(ctx, d, req)
@@ -286,7 +280,7 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (ans a
 		}
 		return answer{}, notDone, err
 	}
-	limit := tryLimit{Call: s.meter.Begin(len(req.encoded)), timeout: d - time.Since(began)}
+	limit := tryLimit{Call: s.meter.Begin(len(req.encoded)), timeout: d + req.grace - time.Since(began)}
 	defer func() { limit.End(); ans.excused = limit.excused }()
 	resp, at, sent, err := s.call(ctx, &limit, req.onSession(d), req.held, req.repeat)
 	if err == nil {

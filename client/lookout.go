@@ -151,7 +151,9 @@ func (r *router) askWhoLeads(witness *endpoint) {
 	resp, err := witness.members()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	witness.health.asking = false
+	if witness.health.asking = false; err == nil {
+		r.awake = witness
+	}
 	// A witness may still name a leader that has stepped down.
 	if err == nil && resp.Leader.GetTerm() > r.term && (r.list.cluster == "" || resp.ClusterId == r.list.cluster) {
 		r.learn(resp.Leader)

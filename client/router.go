@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,7 @@ type router struct {
 	closed  bool
 	settled bool          // calls no longer go through the first node; see forwardsMeanwhile
 	asked   int           // index of the last witness
+	awake   *endpoint     // the last witness that answered
 	elected chan struct{} // closed, and replaced, when a leader follows the known one
 }
 
@@ -186,6 +188,11 @@ func (r *router) failed(ep *endpoint, kind failureKind, cause error, leader *wir
 	}
 	if r.all[r.home] == ep {
 		r.home = (r.home + 1) % len(r.all)
+	}
+	if kind == failedSilent && r.leader == ep { // whatever silenced the leader may have hit other nodes too
+		if at := slices.Index(r.all, r.awake); at >= 0 {
+			r.home = at
+		}
 	}
 	if r.leader == ep && (leader == nil || leader.GrpcAddr != ep.addr) {
 		r.leader = nil

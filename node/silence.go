@@ -94,6 +94,12 @@ func (h *hearing) quiet() time.Duration {
 	return time.Since(h.at)
 }
 
+// LeaderLost tells whether this follower has heard no leader for so long that it would vote for another.
+// Leader goes on naming the old one for some seconds.
+func (n *Node) LeaderLost() bool {
+	return n.raft.State() != raft.Leader && n.transport.hearing.quiet() >= n.silentAfter()
+}
+
 // AwaitSilence tells whether the leader stays silent for long enough to count as lost. It returns false soon after
 // this node hears a leader, and when ctx ends.
 func (n *Node) AwaitSilence(ctx context.Context) bool {

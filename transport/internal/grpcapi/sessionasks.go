@@ -159,11 +159,14 @@ func (c *session) settle(ctx context.Context) {
 			r = refusal.ResultOf(a.err)
 		}
 		if again := refusal.WasNotDone(r) && !a.left; again || r.File != nil {
-			c.goOn(ctx, a, r, leader)
+			c.goOn(ctx, a, r, a.leader)
 			continue
 		}
 		s.Leave()
 		answer := &wirepb.ApplyResponse{Result: limits.FitResultOf(a.command, r), Leader: leader, NodeId: c.Member.Self.Id}
+		if r.Code == boardpb.Code_CODE_UNAVAILABLE { // the caller must learn whether another try is worth it
+			answer = s.Applied(r, a.leader)
+		}
 		s.ReadResult(ctx, a.command, answer.Result)
 		c.Metrics.Wrote(metrics.Session, a.command, answer.Result, took)
 		c.ready = append(c.ready, answerApplied(a.id, answer))

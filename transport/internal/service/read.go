@@ -158,5 +158,5 @@ func (s *Service) fitRead(answer *wirepb.ReadResponse) *wirepb.ReadResponse {
 
 // FailedRead wraps a refusal as the answer to a query.
 func (s *Service) FailedRead(r *boardpb.Result) *wirepb.ReadResponse {
-	return &wirepb.ReadResponse{Failure: r, Leader: s.member.Leader(), NodeId: s.member.Self.Id, ElectionDelayMs: s.electionDelayMs(r)}
+	return &wirepb.ReadResponse{Failure: r, Leader: s.leaderFor(r), NodeId: s.member.Self.Id, ElectionDelayMs: s.electionDelayMs(r)}
 }

@@ -278,9 +278,17 @@ func (s *Service) proposeHere(ctx context.Context, n *node.Node, c *boardpb.Comm
 // Applied wraps a Result, if it is not too large to send, with who answered and who leads.
 func (s *Service) Applied(r *boardpb.Result, leader *wirepb.Leader) *wirepb.ApplyResponse {
 	if leader == nil {
-		leader = s.member.Leader()
+		leader = s.leaderFor(r)
 	}
 	return &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: s.member.Self.Id, ElectionDelayMs: s.electionDelayMs(r)}
+}
+
+// leaderFor returns the leader to name beside a result. A refused caller goes on trying for as long as it hears of one.
+func (s *Service) leaderFor(r *boardpb.Result) *wirepb.Leader {
+	if n := s.member.Node.Load(); r.GetCode() == boardpb.Code_CODE_UNAVAILABLE && n != nil && n.LeaderLost() {
+		return nil
+	}
+	return s.member.Leader()
 }
 
 // electionDelayMs tells a caller who finds the cluster unavailable how much longer to wait, because the voters are far apart.
