@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/node/nodetest"
 	"raftboard/transport/clustertest"
 )
 
@@ -36,6 +37,32 @@ func TestTheHookGivesEachNoticeOnceAndRenewsLeases(t *testing.T) {
 			}
 		}
 		ann.call(200, "POST /claims/"+lease+"/complete", "{}")
+	})
+}
+
+func TestTheHookWaitsForANoticeThatCommitsLate(t *testing.T) {
+	t.Parallel()
+	runCluster(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *session) {
+		const route, turn = "POST /hooks/claude-code", `{"hook_event_name":"PostToolBatch"}`
+		ann := c.with("Raftboard-Agent: ann")
+		ann.call(200, route, turn)
+		if _, err := c.Dial("bob").Board("").CreateFile(t.Context(), "/shared_memory/a", "x", client.FileOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		// The hook renews the leases first. Its second write takes longer than a bridge waits for one step.
+		disk := c.Members[0].Disk
+		disk.Break(nodetest.Fault{Slow: 2 * time.Millisecond})
+		go func() {
+			for disk.Waiting() == 0 {
+				time.Sleep(time.Millisecond)
+			}
+			disk.Break(nodetest.Fault{Slow: 3500 * time.Millisecond})
+			time.Sleep(time.Second)
+			disk.Break(nodetest.Fault{})
+		}()
+		if notice := ann.call(200, route, turn).text("hookSpecificOutput.additionalContext"); !strings.Contains(notice, "f-1") {
+			t.Errorf("the notice is %q", notice)
+		}
 	})
 }
 
