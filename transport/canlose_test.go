@@ -90,3 +90,16 @@ func TestAVoterThatLacksAFewLargeEntriesDoesNotCount(t *testing.T) {
 		wantCanLose(t, c, 1, "", 0, 1, 2)
 	})
 }
+
+func TestTheStatusSaysPlainlyThatAFrozenNodeDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		leader, frozen := c.Leader(), c.Members[c.Follower()]
+		c.Net.Hold(frozen.Host)
+		defer c.Net.Release(frozen.Host, 0, 0)
+		if note := clusterStatus(t, c, leader).Nodes[frozen.Index].Note; !strings.HasPrefix(note, "it did not answer in time") {
+			t.Errorf("the note is %q", note)
+		}
+	})
+}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
@@ -185,10 +186,20 @@ func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
 		return state
 	}
 	unreachable.Note = refusal.Clip(status.Convert(err).Message(), 256)
+	if timedOut(err) {
+		unreachable.Note = "it did not answer in time: check its process, its machine and the network"
+	}
 	if s.AdmitsNodes && strings.Contains(unreachable.Note, unknownAuthority) {
 		unreachable.Note = unknownAuthority + ": it may have founded another cluster with --init (docs/replace-node.md)"
 	}
 	return unreachable
+}
+
+// timedOut also recognises a connection that gRPC gave up before it stood, which gRPC reports only as text.
+func timedOut(err error) bool {
+	says := func(text string) bool { return strings.Contains(err.Error(), text) }
+	return status.Code(err) == codes.DeadlineExceeded ||
+		slices.ContainsFunc([]string{"deadline exceeded", "i/o timeout", "use of closed network connection"}, says)
 }
 
 // OwnState is this node's row.
