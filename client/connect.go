@@ -77,6 +77,20 @@ func (e *endpoint) dialError() error {
 	return e.dialed
 }
 
+// dialErrors tells why each endpoint failed to connect. It returns nil if one has not failed.
+func (r *router) dialErrors() (causes []error) {
+	r.mu.Lock()
+	all := slices.Clone(r.all)
+	r.mu.Unlock()
+	for _, ep := range all {
+		if ep.conn.GetState() != connectivity.TransientFailure {
+			return nil
+		}
+		causes = append(causes, ep.dialError())
+	}
+	return causes
+}
+
 func (r *router) healthyBesides(ep *endpoint) []*endpoint {
 	r.mu.Lock()
 	defer r.mu.Unlock()

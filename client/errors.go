@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/egress"
 	"raftboard/internal/errcode"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
@@ -203,6 +204,9 @@ func (r *router) unheard(proposed boardpb.Proposed, cause error, what string) *E
 	e := unanswered(proposed, cause, "%s: %s", what, causes)
 	if step != "" && proposed == boardpb.Proposed_PROPOSED_NO {
 		e.Result.Field, e.Result.Hint = FieldTLS, step
+	} else if advice := egress.Advice(r.dialErrors()); advice != "" && proposed == boardpb.Proposed_PROPOSED_NO {
+		e.Result.Hint = "nothing was done: " + advice
+		e.Result.Message = strings.ReplaceAll(e.Result.Message, " ("+advice+")", "") // a proxy's error has it for each node
 	}
 	return e
 }

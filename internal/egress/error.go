@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -60,6 +61,19 @@ func (e *Error) NextStep() string {
 		return "if this machine needs no proxy to reach the nodes, check that they run; otherwise " + step
 	}
 	return step
+}
+
+// Advice returns the next step if the way out of this machine explains why no node was reached, and otherwise "".
+// It takes one cause for each node.
+func Advice(causes []error) string {
+	if proxied, is := errors.AsType[*Error](errors.Join(causes...)); is {
+		return proxied.NextStep()
+	}
+	hasRoute := func(err error) bool { return !errors.Is(err, syscall.ENETUNREACH) }
+	if len(causes) == 0 || slices.ContainsFunc(causes, hasRoute) {
+		return ""
+	}
+	return "this machine has no route to the nodes: check its network, or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
 }
 
 func brief(err error) string {

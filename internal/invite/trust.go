@@ -69,7 +69,7 @@ func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bun
 		}()
 	}
 	kind, causes := ErrUnreachable, []string(nil)
-	var step string
+	var failures []error
 	for range i.Endpoints {
 		a := <-answers
 		if a.err == nil {
@@ -80,12 +80,12 @@ func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bun
 		}
 		cause := a.err.Error()
 		if proxied, is := errors.AsType[*egress.Error](a.err); is {
-			cause, step = proxied.Cause(), proxied.NextStep()
+			cause = proxied.Cause()
 		}
-		causes = append(causes, a.addr+": "+cause)
+		causes, failures = append(causes, a.addr+": "+cause), append(failures, a.err)
 	}
 	slices.Sort(causes)
-	return "", nil, searchError{fmt.Errorf("%w: %s", kind, strings.Join(causes, "; ")), step}
+	return "", nil, searchError{fmt.Errorf("%w: %s", kind, strings.Join(causes, "; ")), egress.Advice(failures)}
 }
 
 type searchError struct {
@@ -95,7 +95,7 @@ type searchError struct {
 
 func (e searchError) Unwrap() error { return e.error }
 
-// ProxyStep returns the next step if Trust failed at a proxy, and otherwise "".
+// ProxyStep returns the next step if Trust failed at a proxy or may need one, and otherwise "".
 func ProxyStep(err error) string {
 	failed, _ := errors.AsType[searchError](err)
 	return failed.proxyStep

@@ -110,7 +110,6 @@ func behindProxy(t *testing.T, n *machines.Network) *wan.Network {
 	worker.Run("ip link delete eth0; export HTTPS_PROXY=http://proxy:3128")
 	worker.Eventually("curl --silent --insecure --fail https://n1:8972/ui/")
 	refuses(t, worker, "curl --noproxy '*' https://n1:8972/ui/", "(7)")
-	refuses(t, worker, "HTTPS_PROXY= raftboard list --endpoints "+n.On("n1").Address+":8970", "set HTTPS_PROXY")
 	return thin
 }
 

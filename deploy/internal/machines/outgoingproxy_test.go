@@ -80,4 +80,8 @@ func TestClientsUseAnOutgoingProxyOnlyWhereTheyNeedIt(t *testing.T) {
 	for _, host := range []string{"codex", "gemini"} {
 		contains(t, box.Run("raftboard mcp config "+host), "https_proxy")
 	}
+
+	box.Run("ip route delete prohibit " + n1.Address + "; ip link delete eth0; unset https_proxy")
+	try(briefly, "no route to the nodes", "set HTTPS_PROXY")
+	running.Wait()
 }

@@ -126,6 +126,11 @@ def is_refused(error: BaseException | None) -> bool:
     return isinstance(error, ConnectionRefusedError) or f"[Errno {errno.ECONNREFUSED}]" in str(error)
 
 
+def has_no_route(error: BaseException) -> bool:
+    """Whether that is so for every address of a name."""
+    return set(re.findall(r"\[Errno (\d+)\]", str(error))) == {str(errno.ENETUNREACH)}
+
+
 def _mend_nested_tls(transport: Any) -> None:
     """In early releases of Python 3.11, such as Debian 12's, an error of TLS inside TLS turns into a TypeError.
 

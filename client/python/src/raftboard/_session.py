@@ -23,6 +23,7 @@ from ._http import ClientRefused, Node
 from ._lanes import Lane
 from ._pin import check_cluster
 from ._progress import Try
+from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
 from ._tls import NotPinned, ProfileTLS
 from ._window import Window
@@ -397,6 +398,11 @@ class Call:
             step = "send less, or raise the proxy's rate limit"
         elif at_proxy := [node.dialer.next_step for node in self.causes if node.dialer.next_step]:
             step = at_proxy[0]
+        elif self.causes and all(map(has_no_route, self.causes.values())):
+            step = (
+                "this machine has no route to the nodes: check its network, "
+                "or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
+            )
         elif self._misconfigured() and origin:
             step = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
         elif self._misconfigured():

@@ -1,15 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"raftboard/client"
@@ -177,17 +176,13 @@ func (rem *Remote) reach(ctx context.Context) error {
 	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
 	}
-	hasRoute := func(err error) bool { return !errors.Is(err, syscall.ENETUNREACH) }
-	if !slices.ContainsFunc(causes, hasRoute) {
-		hint = "this machine has no route to the nodes: check its network, or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
-	}
 	// In Codex's sandbox the lookup of a name fails first, with an error that does not show the refusal.
 	if errors.Is(errors.Join(causes...), os.ErrPermission) || os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") != "" {
 		hint = "a sandbox or firewall probably blocks this command's network: use raftboard's MCP tools, or allow the network " +
 			"(in Codex: --sandbox workspace-write -c sandbox_workspace_write.network_access=true)"
 	}
-	if proxied, is := errors.AsType[*egress.Error](errors.Join(causes...)); is && os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") == "" {
-		hint = proxied.NextStep()
+	if os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") == "" {
+		hint = cmp.Or(egress.Advice(causes), hint)
 	}
 	return unreachable{&exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}}
 }
