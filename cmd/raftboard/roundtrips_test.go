@@ -42,16 +42,9 @@ func TestRoundTripsOfOneCommand(t *testing.T) {
 		}})
 		command := func(args ...string) string {
 			t.Helper()
-			var stdout, stderr strings.Builder
-			a := newApp()
-			a.remote.Dial, a.console.Stdout, a.console.Stderr = c.Dial, &stdout, &stderr
-			defer a.remote.Close()
-			root := a.root()
-			root.PersistentPreRunE = a.console.Prepare
-			root.SetArgs(args)
-			root.SetOut(&stdout)
-			check(root.ExecuteContext(t.Context()))
-			return stdout.String() + stderr.String()
+			out, err := runOnVirtualTime(t, c, args...)
+			check(err)
+			return out
 		}
 		endpoints := slices.Sorted(slices.Values(c.Addrs()))
 		token := regexp.MustCompile(`rbt_\S+`).FindString(command("token", "create", "ann", "--role", "operator,orchestrator,worker",
