@@ -52,7 +52,7 @@ type Config struct {
 	Timeout time.Duration
 	// NoLeader is how long such a call goes on asking while every node it asks is
 	// unreachable or knows no leader. It is shorter than Timeout, because then nothing
-	// is under way that would be worth waiting for, and longer than an election.
+	// can commit, and longer than an election.
 	// If a majority is up and its voters are far apart, the call waits ten of their round trips longer.
 	NoLeader time.Duration
 	// OnState hears of connections made and lost, and once of each endpoint that was tried

@@ -142,7 +142,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			d = heldTime(until)
 		}
 		if !own && n > 0 {
-			d, req.grace = wait.fitTry(d, req.held, until)
+			d, req.grace = wait.fitTry(d, req, until)
 		}
 		ans, v, err := c.tryReachable(ctx, ep, d, req)
 		c.lanes.record(req.apply.GetCommand(), ans.result, v == unknown)

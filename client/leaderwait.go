@@ -8,12 +8,13 @@ const majorityKnownAfter = 3 * time.Second
 // leaderWait ends a call after Config.NoLeader if nobody leads, and lets one go on whose leader is only slow.
 // The two look alike until the leader's lease has run out, so one try ends early enough for its answer to decide.
 type leaderWait struct {
-	usual, limit time.Duration // Config.NoLeader, and that with the time which a far election adds
+	usual, limit time.Duration // limit is the usual Config.NoLeader plus the delay of a far election
 	start        time.Time
 	electing     string        // the last node that asked for more than the usual time
-	leaderless   bool          // the last node that was not silent knew no leader, or could not be reached
+	leaderless   bool          // the call ends when its time is up, because the last try found no leader
+	toldNoLeader bool          // the last node that answered knew no leader
 	shortened    bool          // the deciding try has begun
-	owed         time.Duration // the time that this try would have had, and that the next one gets
+	owed         time.Duration // the deciding try's full time, which the next try gets
 }
 
 func (w *leaderWait) left() time.Duration { return w.limit - time.Since(w.start) }
@@ -29,19 +30,20 @@ func (w *leaderWait) fitPause(pause time.Duration) time.Duration {
 }
 
 // fitTry returns the time for a repeated try that would otherwise get d, in a call that must end at until.
-func (w *leaderWait) fitTry(d time.Duration, held bool, until time.Time) (try, grace time.Duration) {
+// Unless nobody leads, it shortens only a try that another can follow.
+func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try, grace time.Duration) {
 	switch left := w.left(); {
 	case w.leaderless:
 		return min(d, max(left, shortestTry)), wayBack
-	case !w.shortened && !held && shortestTry < left && left < d:
+	case !w.shortened && req.repeat && !req.held && shortestTry < left && left < d:
 		w.shortened, w.owed = true, d
 		return left, wayBack
 	}
-	d, w.owed = max(d, min(w.owed, time.Until(until))), 0
+	d, w.owed = max(d, min(w.owed, time.Until(until)*3/4)), 0
 	return d, 0
 }
 
-// note takes in a try that failed. elected says that the client has heard of a new leader meanwhile.
+// note records a failed try. elected says that the client has heard of a new leader meanwhile.
 func (w *leaderWait) note(ans answer, v verdict, elected bool) {
 	w.start = w.start.Add(ans.excused)
 	// An early answer may come from a node that has yet to notice the loss of its majority. One that is cut off
@@ -50,14 +52,17 @@ func (w *leaderWait) note(ans answer, v verdict, elected bool) {
 	if ans.electionDelay > 0 && late || ans.electionDelay == 0 && ans.from == w.electing {
 		w.limit, w.electing = w.usual+ans.electionDelay, ans.from
 	}
+	if ans.led && late { // one dead endpoint must not end a call that is only slow
+		w.start, w.shortened = time.Now(), true
+	}
 	switch {
-	case ans.led:
-		if w.leaderless = false; late { // one dead endpoint must not end a call that is only slow
-			w.start, w.shortened = time.Now(), true
-		}
-	case v == unknown && ans.result == nil: // silence tells nothing new
-		w.leaderless = w.leaderless && !elected
-	default:
-		w.leaderless = v == notDone || v == unknown
+	case ans.result != nil:
+		w.toldNoLeader = !ans.led && (v == notDone || v == unknown)
+		w.leaderless = w.toldNoLeader
+	case v == unknown: // the node is silent, which a slow link explains as well
+		w.toldNoLeader = w.toldNoLeader && !elected
+		w.leaderless = w.toldNoLeader
+	default: // it cannot be reached
+		w.leaderless = true
 	}
 }

@@ -151,7 +151,8 @@ func (r *router) askWhoLeads(witness *endpoint) {
 	resp, err := witness.members()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if witness.health.asking = false; err == nil {
+	witness.health.asking = false
+	if err == nil {
 		r.awake = witness
 	}
 	// A witness may still name a leader that has stepped down.

@@ -44,8 +44,9 @@ func wantRefusalsInTime(t *testing.T, c *clustertest.Cluster, fault func()) {
 					<-struck
 					time.Sleep(after)
 					began := time.Now()
-					if err := call(t.Context(), b); !errors.Is(err, client.ErrUnavailable) || time.Since(began) > 5*time.Second {
-						t.Errorf("a %s that began %v after the fault took %v: %v", name, after, time.Since(began), err)
+					err := call(t.Context(), b)
+					if took := time.Since(began); !errors.Is(err, client.ErrUnavailable) || took < client.DefaultConfig().NoLeader || took > 5*time.Second {
+						t.Errorf("a %s that began %v after the fault took %v: %v", name, after, took, err)
 					}
 				})
 			}
@@ -70,7 +71,7 @@ func TestACallEndsWithinFiveSecondsAlsoJustAfterTheMajorityIsLost(t *testing.T) 
 		for _, with := range []struct {
 			nodes, firstLost int // counted from the leader
 			away             time.Duration
-		}{{3, 0, 0}, {3, 1, 0}, {5, 1, 0}, {3, 0, 280 * time.Millisecond}, {3, 1, 280 * time.Millisecond}} {
+		}{{3, 0, 0}, {3, 1, 0}, {5, 0, 0}, {5, 1, 0}, {3, 0, 280 * time.Millisecond}, {3, 1, 280 * time.Millisecond}} {
 			t.Run(fmt.Sprintf("%s %+v", name, with), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {
 					c := clustertest.Start(t, clustertest.Options{Nodes: with.nodes})

@@ -53,7 +53,7 @@ func TestTheHookWaitsForANoticeThatCommitsLate(t *testing.T) {
 		disk := c.Members[0].Disk
 		disk.Break(nodetest.Fault{Slow: 2 * time.Millisecond})
 		go func() {
-			for disk.Waiting() == 0 {
+			for disk.Waiting() == 0 && t.Context().Err() == nil {
 				time.Sleep(time.Millisecond)
 			}
 			disk.Break(nodetest.Fault{Slow: 3500 * time.Millisecond})
