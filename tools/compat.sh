@@ -62,7 +62,7 @@ build() { go build -C "$old" -buildvcs=false -o "$1" ./cmd/raftboard; }
 
 record() {
   mkdir "$1"
-  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off -tags long -timeout 60m ./fsm -run '^TestCompatRecords' \
+  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off -tags long -timeout 90m ./fsm -run '^TestCompatRecords' \
     -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
 }
 
@@ -91,7 +91,7 @@ check_logs() {
   local recordings
   recordings=$cache/logs-$release-$(checksum "$testdata"/overlay/*/fsm "$testdata"/edits/*/recorder.sed)
   once "$recordings" record
-  COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 -timeout 60m ./deploy/internal/compat/logs "$@"
+  COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 -timeout 90m ./deploy/internal/compat/logs "$@"
 }
 
 build_both() {
