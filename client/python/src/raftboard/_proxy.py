@@ -127,7 +127,7 @@ def is_refused(error: BaseException | None) -> bool:
 
 
 def has_no_route(error: BaseException) -> bool:
-    """Whether that is so for every address of a name."""
+    """Whether this machine has no route to any address of the node."""
     return set(re.findall(r"\[Errno (\d+)\]", str(error))) == {str(errno.ENETUNREACH)}
 
 
