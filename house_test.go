@@ -127,7 +127,8 @@ func mayImport() map[string][]string {
 		"transport/internal/limits":   serverParts(),
 		"transport/internal/member":   serverParts(),
 		"transport/internal/wire":     serverParts(),
-		"transport/internal/query":    serverParts(),
+		"transport/internal/rank":     {},
+		"transport/internal/query":    serverParts("rank"),
 		"transport/internal/auth":     serverParts("member"),
 		"transport/internal/monitor":  serverParts("member", "wire", "query", "backups"),
 		"transport/internal/backups":  serverParts(),
@@ -138,6 +139,7 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport": serverParts("member", "wire", "auth", "service", "watch"),
 		"transport/internal/grpcapi":  serverParts("member", "wire", "auth", "query", "service", "watch", "peer"),
 
+		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board"},
 		"internal/gateway/gatewaytest": {"client", "transport"},
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},

@@ -172,6 +172,9 @@ func (b *Board) address(ctx context.Context, cmd *boardpb.Command) {
 	cmd.Board = b.name
 	cmd.Incarnation = b.Incarnation()
 	cmd.CallId = stringFrom(ctx, callIDKey)
+	if key := itemBehind(ctx, cmd); key != "" {
+		cmd.UnderItem = key
+	}
 }
 
 // resubmit sends a complete command, perhaps not for the first time, and takes from its
@@ -255,7 +258,7 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 	if err != nil {
 		return nil, Read{}, err
 	}
-	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want, held: req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs() > 0})
+	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want, held: mayTakeLong(req)})
 	if err == nil {
 		err = b.checkRead(seen, opts, ans.read)
 	}

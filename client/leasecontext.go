@@ -15,7 +15,7 @@ func (l *Lease) Context() context.Context {
 		l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(l.work))
 		l.cancel(l.cause)
 	default:
-		l.ctx, l.cancel = context.WithCancelCause(l.work)
+		l.ctx, l.cancel = context.WithCancelCause(underLeases(l.work, l))
 	}
 	return l.ctx
 }

@@ -1,13 +1,26 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	wirepb "raftboard/transport/pb"
 )
 
-// Search finds keys and items by text, status, holder or failure. It returns no values and records no reads, unless the
-// query asks for Previews. A node before 0.3.0 refuses Previews and Failure.
+// Find ranks what the board holds by some words: appended entries, current values, inputs, results, messages and
+// shared files. The snippets are others' text, so fence them before a model reads them. It needs nodes of 0.4.0.
+func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions) (*wirepb.FindAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Find{Find: cmp.Or(q, &wirepb.FindQuery{})}})
+	return resp.GetFind(), at, err
+}
+
+// mayTakeLong tells a read that waits at the node. A search that was tried again would lose its turn and its work.
+func mayTakeLong(req *wirepb.ReadRequest) bool {
+	return req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs() > 0 || req.GetFind() != nil || req.GetView().GetAbout() != ""
+}
+
+// Search filters keys and items by a substring, status, holder or failure. It returns no values and records no reads, unless the
+// query asks for Previews. A node before 0.3.0 refuses Previews and Failure. To rank by words, use [Board.Find].
 func (b *Board) Search(ctx context.Context, q *wirepb.SearchQuery, opts ReadOptions) (*wirepb.SearchAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Search{Search: q}})
 	return resp.GetSearch(), at, err

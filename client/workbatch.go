@@ -74,7 +74,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	for _, lease := range leases {
 		lease.lastTry.Store(w.isLast(lease))
 	}
-	results, err := w.batch.fn(ctx, slices.Clone(leases))
+	results, err := w.batch.fn(underLeases(ctx, leases...), slices.Clone(leases))
 	returned = true
 	results = w.resultsFor(leases, results, err)
 	w.attemptsEnded(w.endAll(leases, func(i int) Attempt {

@@ -33,6 +33,8 @@
 // An entry has one budget for the work that grows with the state (fsm/internal/budget). A commit stores what does
 // not fit as a follow-up, and settle.go does it in later entries.
 //
+// Before a commit ends, fsm/internal/trigger compares its events with the triggers and posts their items.
+//
 // A work batch is one command whose steps each take a commit of their own: workbatch.go runs them, and
 // decodebatch.go reads them.
 package fsm

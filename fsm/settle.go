@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/trigger"
 	"raftboard/fsm/steer"
 )
 
@@ -19,6 +20,20 @@ func (m *machine) settleAll() {
 			}
 		}
 	})
+	work.Within(work.Whole()/settleShare, func() {
+		for _, name := range m.state.OwingBoards() {
+			m.resumeTriggers(name)
+		}
+	})
+}
+
+// resumeTriggers tries again to post the items that a full board had no room for.
+func (m *machine) resumeTriggers(name string) {
+	if s := m.state; !s.Unsettled(name) && !s.Paused(name) && !s.Budget().Spent() {
+		x := s.BeginTxn(name, nil)
+		trigger.Advance(x)
+		m.commit(x, board.ServeChanged(x))
+	}
 }
 
 // settle spends about so much work on the follow-ups of a board, and takes at least one commit if any can go on.
@@ -28,9 +43,12 @@ func (m *machine) settle(name string, units int) {
 	s.Budget().Within(units, func() {
 		for first := true; s.Unsettled(name) && !s.AwaitsCaller(name) && (first || !s.Budget().Spent()); first = false {
 			x := s.BeginTxn(name, s.Steering(name))
-			if x.Command() != nil {
+			switch {
+			case x.Command() != nil:
 				steer.CarryOn(x)
-			} else {
+			case x.OnlyTriggersLeft():
+				trigger.Advance(x)
+			default:
 				x.AdvanceFollowUps()
 			}
 			aftermath := steer.AftermathOf(x)

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/files"
+	"raftboard/fsm/internal/trigger"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
@@ -156,6 +157,7 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 			rest = append(rest, d)
 		}
 	}
+	trigger.Fire(x)
 	free := board.ServeChanged(x)
 	files.Wake(x)
 	m.commit(x, free)
@@ -165,6 +167,7 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 // commit ends a Txn, and serves what it left for claims that wait in commits of their own: each
 // wait ends in one of them, so there is an end.
 func (m *machine) commit(x *state.Txn, free []string) {
+	trigger.Record(x)
 	name, aftermath, leavesFollowUps := x.BoardName(), steer.AftermathOf(x), x.LeavesFollowUps()
 	board.CountIdle(x)
 	x.Commit()
@@ -195,6 +198,7 @@ func (m *machine) serveLocks() {
 }
 
 func commitServed(x *state.Txn) {
+	trigger.Record(x)
 	files.Wake(x)
 	board.CountIdle(x)
 	x.Commit()
@@ -238,6 +242,9 @@ func (m *machine) onBoard(c *boardpb.Command) *boardpb.Result {
 func (m *machine) retain(name string) {
 	if m.state.RetentionDue(name) {
 		m.expireOn(m.state.BeginTxn(name, nil), name, []state.Deadline{{Board: name, Kind: state.DeadlineRetention}})
+	}
+	if m.state.HasRoomForOwedItem(name) { // before a producer takes that room
+		m.resumeTriggers(name)
 	}
 }
 
@@ -341,6 +348,9 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 
 // conclude does what follows from an operation's answer. full says that the answer has no room for a next item.
 func (m *machine) conclude(x *state.Txn, c *boardpb.Command, r *boardpb.Result, full bool) *boardpb.Result {
+	if x.HasTriggers() && board.Took(c, r) {
+		r = cmp.Or(trigger.Fire(x), r)
+	}
 	if !board.Took(c, r) {
 		if !planted.Bug("M36") || r.GetFailedOp() == 0 { // the bug: what came before the refused operation stays
 			x.Discard()
@@ -369,7 +379,7 @@ func dispatch(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	} else if o != nil {
 		return board.Txn(x, o, inTxn)
 	}
-	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply, steer.Apply); r != nil {
+	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply, steer.Apply, trigger.Apply); r != nil {
 		return r
 	}
 	panic(fmt.Sprintf("fsm: no case for %T", c.Op))

@@ -38,7 +38,7 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:     "raftboard",
 		Version: version(),
-		Short:   "A replicated board for agents and workers on several machines",
+		Short:   "A replicated blackboard for agents and workers on several machines",
 		Long: `A board holds keys, work queues, messages and files, and numbers its commits with a rev. A worker
 holds an item by a lease, which expires unless it is renewed. Each grant of a lease has a higher
 generation, which shuts out earlier holders. A loop is the session that holds a process's leases.`,
@@ -66,7 +66,7 @@ raftboard results 'claims/*'`,
 	) {
 		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "set": {"put"}, "delete": {"rm", "remove"},
 			"cancel": {"abort", "kill"}, "retry": {"requeue"}, "edit": {"assign"}, "queue": {"pause", "resume"},
-			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}}[c.Name()]
+			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}, "search": {"find", "grep", "query"}}[c.Name()]
 		root.AddCommand(c)
 	}
 	a.g.DeclareDataDir(root, "invite", "status", "token", "node", "snapshot")

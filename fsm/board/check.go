@@ -19,6 +19,9 @@ func Check(c *boardpb.Command) *boardpb.Result {
 	if r := checkEnvelope(c, op); r != nil {
 		return r
 	}
+	if c.UnderItem != "" && state.CheckKey(c.UnderItem) != "" {
+		return bad("under_item", "%+q is not a key: %s", clip(c.UnderItem), state.CheckKey(c.UnderItem))
+	}
 	return firstBad(op.check(o), op.checkWith(c, o))
 }
 

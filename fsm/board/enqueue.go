@@ -123,7 +123,7 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 
 func existsAlready(x *state.Txn, key string) *boardpb.Result {
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: key}
-	describe(r, x.Entry(key))
+	describe(x, r, x.Entry(key))
 	r.Field = fieldPosted
 	return r
 }

@@ -2,6 +2,7 @@ package board
 
 import (
 	"cmp"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -23,6 +24,7 @@ type write struct {
 	fence      *boardpb.LeaseRef
 	cites      []string
 	summary    string
+	cause      string   // of a triggered item, which its result cites even if the board no longer has it
 	after      []string // what a new item comes after; without it, the item would count for its own patterns
 	keep       bool     // the key outlives the item of forClaim
 	unique     bool     // an item that is there already is not added again, where the namespace says so
@@ -201,29 +203,29 @@ func checkVersion(x *state.Txn, key string, ifVersion uint64, overwrite bool) *b
 	}
 	r := x.NewResult()
 	r.Outcome, r.Key, r.YourVersion = boardpb.Outcome_OUTCOME_CONFLICT, key, ifVersion
-	describeKey(r, cur)
+	describeKey(x, r, cur)
 	return r
 }
 
 // describeKey is describe for the current version of a key, which may be nil.
-func describeKey(r *boardpb.Result, k *state.Key) {
+func describeKey(x *state.Txn, r *boardpb.Result, k *state.Key) {
 	if k != nil {
 		var e boardpb.Entry
 		k.ReadNewest(&e)
-		describe(r, &e)
+		describe(x, r, &e)
 	}
 }
 
 // describe puts what is at a key now into an answer.
-func describe(r *boardpb.Result, cur *boardpb.Entry) {
+func describe(x *state.Txn, r *boardpb.Result, cur *boardpb.Entry) {
 	if cur == nil {
 		return
 	}
 	r.Version, r.Author, r.AuthorWallMs = cur.Version, cur.Author, cur.WallMs
 	if cur.Deleted {
 		r.Field = fieldDeleted
-	} else {
-		r.Value = cur.Value
+	} else if r.Value = cur.Value; cur.Triggered {
+		r.Value = state.ScopeOf(x.Cluster(), x.Command().Actor).Value(cur)
 	}
 }
 
@@ -236,6 +238,9 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if r != nil {
 		return r
 	}
+	if w.cause != "" && !slices.Contains(cites, w.cause) {
+		cites = append(cites, w.cause)
+	}
 	if w.unique && space.Unique {
 		if same := x.SameItem(w.key, w.value); same != nil {
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: w.key, Version: same.Version, DuplicateOf: refOf(w.key, same.Version)}
@@ -244,6 +249,10 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	cur := x.Key(w.key)
 	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Keep: w.keep, Cites: cites}
 	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2) && !planted.Bug("M41")
+	if posts && x.HasTriggers() { // a circle may lead through items that a specialist posts
+		origin := OriginOfWork(x)
+		e.Depth, e.Chain = origin.Depth, origin.Chain
+	}
 	need := state.EntryBytes(e) + uint64(len(state.Principal(x.Command().Actor)))
 	if space.Mode == boardpb.Mode_MODE_LEASED && x.Lease(w.key) == nil {
 		need += state.LeaseBytes
@@ -370,7 +379,7 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 	switch {
 	case o.IfVersion > 0 && cur.GetVersion() != o.IfVersion:
 		r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: o.Key, YourVersion: o.IfVersion}
-		describe(r, cur)
+		describe(x, r, cur)
 		return r
 	case !live(cur):
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key, Version: cur.GetVersion()}

@@ -258,7 +258,7 @@ func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Attempt: attemptSinceReopening(l), Previous: l.Previous}
 	describeAttempt(x, r, l)
 	if k := x.Key(l.Key); k.Live() {
-		describeKey(r, k)
+		describeKey(x, r, k)
 		describeInputs(x, r, l)
 	}
 	return r
@@ -378,6 +378,7 @@ func resultsAllowed(x *state.Txn, key string) *boardpb.Result {
 
 func storeResult(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	w := write{key: o.Key, generation: o.Generation, value: o.Result, overwrite: true, always: true, cites: o.Cites}
+	w.cause = x.OriginOf(o.Key).Cause
 	if o.ResultsKey != "" {
 		w.key, w.generation, w.forClaim = o.ResultsKey, 0, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}
 	}

@@ -162,6 +162,9 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 	if bad != nil {
 		return bad
 	}
+	if r := refuseStrandedTrigger(x, settings, schema); r != nil {
+		return r
+	}
 	if s.IsLarge(o.Name) && !x.KeepsIndexes(schema) {
 		if r := buildAsJob(s, c, o.Name); r.Outcome != boardpb.Outcome_OUTCOME_OK {
 			return r

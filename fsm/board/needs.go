@@ -35,6 +35,7 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if posted := state.PostedVersion(l, x.Key(r.Key)); posted < r.Version {
 		r.PostedVersion = posted
 	}
+	r.Depth = x.OriginOf(r.Key).Depth
 	for _, key := range l.GetNeeds() {
 		one := &boardpb.Need{Key: key, Purged: true}
 		if need := x.Lease(key); state.IsPrerequisite(need, l) {

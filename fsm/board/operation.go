@@ -174,6 +174,9 @@ func eachOperation(c *boardpb.Command, visit func(op *descriptor, o any)) {
 // RequiredLevel is the feature level that a command needs.
 func RequiredLevel(c *boardpb.Command) uint32 {
 	level := uint32(1)
+	if c.GetUnderItem() != "" {
+		level = state.Level4
+	}
 	eachOperation(c, func(op *descriptor, o any) {
 		if level = max(level, op.level); op.usesLevel2(o) {
 			level = max(level, state.Level2)

@@ -16,6 +16,7 @@ var operations = byMessage(
 	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp, workBatchOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
+	triggerAddOp, triggerRemoveOp,
 	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,
 	phaseReopenOp, phaseResolveOp, phaseSettleOp,

@@ -258,7 +258,7 @@ func recallValue(x *state.Txn, r *boardpb.Result) {
 		}
 	}
 	if e := x.EntryAt(r.Key, r.Version); e != nil {
-		describe(r, e)
+		describe(x, r, e)
 		return
 	}
 	r.ValueGone = true

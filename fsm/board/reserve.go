@@ -27,16 +27,34 @@ func inHolderReserve(x *state.Txn, need uint64) bool {
 
 // worksOnItem tells whether the command names an item that its caller holds, or comes from a loop that holds one.
 func worksOnItem(x *state.Txn) bool {
-	if namesHeldItem(x) {
-		return true
-	}
+	return namesHeldItem(x) || len(itemsOfLoop(x, 1)) > 0
+}
+
+// itemsOfLoop lists up to limit items that the command's loop holds, or else that its parent holds.
+func itemsOfLoop(x *state.Txn, limit int) []string {
 	loop := x.Loop(x.Command().GetLoop())
-	return loop != nil && (x.HoldsItem(loop.Id) || loop.Parent != "" && x.HoldsItem(loop.Parent))
+	if loop == nil {
+		return nil
+	}
+	if keys := x.HeldItems(loop.Id, limit); len(keys) > 0 || loop.Parent == "" {
+		return keys
+	}
+	return x.HeldItems(loop.Parent, limit)
 }
 
 // namesHeldItem tells whether the command depends on the caller's lease of an item.
 func namesHeldItem(x *state.Txn) bool {
-	c := x.Command()
+	return slices.ContainsFunc(namedLeases(x.Command()), func(ref *boardpb.LeaseRef) bool {
+		if ref.GetGeneration() == 0 {
+			return false
+		}
+		l := x.LeaseBefore(ref.Key) // a txn may have completed it already
+		return l.GetPosted() && l.State == held && l.Generation == ref.Generation && l.Owner == Caller(x)
+	})
+}
+
+// namedLeases lists the leases that a command depends on. Those without a generation are none.
+func namedLeases(c *boardpb.Command) []*boardpb.LeaseRef {
 	refs := append(leasesOfWrite(c.GetSet(), c.GetAppend()), c.GetEnqueue().GetFence(), c.GetLockPaths().GetForClaim(), c.GetPhaseWrite().GetFence())
 	for _, guard := range c.GetTxn().GetGuards() {
 		refs = append(refs, guard.GetLease())
@@ -47,13 +65,7 @@ func namesHeldItem(x *state.Txn) bool {
 			refs = append(refs, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
 		}
 	}
-	return slices.ContainsFunc(refs, func(ref *boardpb.LeaseRef) bool {
-		if ref.GetGeneration() == 0 {
-			return false
-		}
-		l := x.LeaseBefore(ref.Key) // a txn may have completed it already
-		return l.GetPosted() && l.State == held && l.Generation == ref.Generation && l.Owner == Caller(x)
-	})
+	return refs
 }
 
 func leasesOfWrite(set *boardpb.Set, add *boardpb.Append) []*boardpb.LeaseRef {

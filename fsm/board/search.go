@@ -33,6 +33,7 @@ type Match struct {
 	Entry *boardpb.Entry
 	LeaseRow
 	Stalled bool
+	Matched *boardpb.Entry // the newest version that has the text, or nil
 }
 
 // Values finds the input and the result of a match that has a lease.
@@ -42,6 +43,11 @@ func (m Match) Values(b *state.Board) Finished { return anyStatus(b, m.Lease) }
 func ItemPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
 	p, _, r := itemPattern(b, text)
 	return p, r
+}
+
+// ReadPattern parses the pattern of a read of keys, and refuses one that meets no namespace.
+func ReadPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
+	return readPattern(b, text)
 }
 
 // Matches is a page of a search. It is only empty if nothing more matches.
@@ -166,15 +172,24 @@ func (s *search) stalled(l *boardpb.Lease) bool {
 func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }
 
 func (s *search) hasText(key string, k *state.Key) bool {
-	found := s.contains(key)
-	var e boardpb.Entry
-	for i := 0; !found && k != nil && i < k.History().Len(); i++ {
-		k.History().Read(i, &e)
-		found = s.says(&e)
+	return s.contains(key) || s.versionWithText(key, k) != nil
+}
+
+func (s *search) versionWithText(key string, k *state.Key) (found *boardpb.Entry) {
+	if k != nil {
+		var e boardpb.Entry
+		for i := k.History().Len() - 1; i >= 0; i-- {
+			if k.History().Read(i, &e); s.says(&e) {
+				return k.History().At(i)
+			}
+		}
 	}
-	if !found {
-		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { found = s.says(e); return !found })
-	}
+	s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool {
+		if s.says(e) {
+			found = e
+		}
+		return found == nil
+	})
 	return found
 }
 
@@ -201,7 +216,9 @@ func (s *search) match(key string) Match {
 	l := s.b.Lease(key)
 	m := Match{Key: key, LeaseRow: leaseRow(s.b, l), Stalled: s.stalled(l)}
 	if k := s.b.Key(key); k.Live() {
-		m.Entry = k.Newest()
+		if m.Entry = k.Newest(); s.Text != "" {
+			m.Matched = s.versionWithText(key, k)
+		}
 	}
 	return m
 }

@@ -99,7 +99,9 @@ func keepsOut(l *boardpb.Lease, w *boardpb.Wait) bool {
 // attempt runs a waiting claim again now that a key changed, and tells whether it was granted. If
 // what is in its way may still go, it waits on.
 func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
-	x.As(command(x, w), func() {
+	c := command(x, w)
+	c.Actor.Credential = w.Credential // its scope decides what the grant shows
+	x.As(c, func() {
 		r := refusedSince(x, w)
 		switch {
 		case r != nil:

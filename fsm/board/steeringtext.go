@@ -47,7 +47,7 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldCycle:
 		return r.Key + " would wait for itself" + cycleText(r), "remove one of these from needs or after, or narrow the pattern in after"
 	}
-	return "", ""
+	return explainTrigger(r)
 }
 
 // cycleText is empty for a repeated answer, which no longer has the names.

@@ -121,7 +121,7 @@ func holdsGuard(x *state.Txn, g *boardpb.Guard) *boardpb.Result {
 		field = fieldAbsent
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: key, YourVersion: wanted}
-	describe(r, cur)
+	describe(x, r, cur)
 	if field != "" {
 		r.Field = field
 	}

@@ -93,6 +93,64 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_board_proto_rawDescGZIP(), []int{0}
 }
 
+type TriggerEvent int32
+
+const (
+	TriggerEvent_TRIGGER_EVENT_UNSPECIFIED TriggerEvent = 0 // write
+	TriggerEvent_TRIGGER_EVENT_WRITE       TriggerEvent = 1 // a set, an append, a post or a result
+	TriggerEvent_TRIGGER_EVENT_DONE        TriggerEvent = 2
+	TriggerEvent_TRIGGER_EVENT_PARKED      TriggerEvent = 3
+	TriggerEvent_TRIGGER_EVENT_INVALIDATED TriggerEvent = 4 // a version of a key
+	TriggerEvent_TRIGGER_EVENT_QUESTION    TriggerEvent = 5 // a message to "human"; the pattern matches the name of its author
+)
+
+// Enum value maps for TriggerEvent.
+var (
+	TriggerEvent_name = map[int32]string{
+		0: "TRIGGER_EVENT_UNSPECIFIED",
+		1: "TRIGGER_EVENT_WRITE",
+		2: "TRIGGER_EVENT_DONE",
+		3: "TRIGGER_EVENT_PARKED",
+		4: "TRIGGER_EVENT_INVALIDATED",
+		5: "TRIGGER_EVENT_QUESTION",
+	}
+	TriggerEvent_value = map[string]int32{
+		"TRIGGER_EVENT_UNSPECIFIED": 0,
+		"TRIGGER_EVENT_WRITE":       1,
+		"TRIGGER_EVENT_DONE":        2,
+		"TRIGGER_EVENT_PARKED":      3,
+		"TRIGGER_EVENT_INVALIDATED": 4,
+		"TRIGGER_EVENT_QUESTION":    5,
+	}
+)
+
+func (x TriggerEvent) Enum() *TriggerEvent {
+	p := new(TriggerEvent)
+	*p = x
+	return p
+}
+
+func (x TriggerEvent) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TriggerEvent) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_board_proto_enumTypes[1].Descriptor()
+}
+
+func (TriggerEvent) Type() protoreflect.EnumType {
+	return &file_fsm_pb_board_proto_enumTypes[1]
+}
+
+func (x TriggerEvent) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TriggerEvent.Descriptor instead.
+func (TriggerEvent) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{1}
+}
+
 // PhaseStrategy is what becomes of data that met a conflict.
 type PhaseStrategy int32
 
@@ -133,11 +191,11 @@ func (x PhaseStrategy) String() string {
 }
 
 func (PhaseStrategy) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[1].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[2].Descriptor()
 }
 
 func (PhaseStrategy) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[1]
+	return &file_fsm_pb_board_proto_enumTypes[2]
 }
 
 func (x PhaseStrategy) Number() protoreflect.EnumNumber {
@@ -146,7 +204,7 @@ func (x PhaseStrategy) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PhaseStrategy.Descriptor instead.
 func (PhaseStrategy) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{1}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{2}
 }
 
 type PhaseStatus int32
@@ -185,11 +243,11 @@ func (x PhaseStatus) String() string {
 }
 
 func (PhaseStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[2].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[3].Descriptor()
 }
 
 func (PhaseStatus) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[2]
+	return &file_fsm_pb_board_proto_enumTypes[3]
 }
 
 func (x PhaseStatus) Number() protoreflect.EnumNumber {
@@ -198,7 +256,7 @@ func (x PhaseStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PhaseStatus.Descriptor instead.
 func (PhaseStatus) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{3}
 }
 
 type Mode int32
@@ -246,11 +304,11 @@ func (x Mode) String() string {
 }
 
 func (Mode) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[3].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[4].Descriptor()
 }
 
 func (Mode) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[3]
+	return &file_fsm_pb_board_proto_enumTypes[4]
 }
 
 func (x Mode) Number() protoreflect.EnumNumber {
@@ -259,7 +317,7 @@ func (x Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Mode.Descriptor instead.
 func (Mode) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{4}
 }
 
 type LeaseState int32
@@ -301,11 +359,11 @@ func (x LeaseState) String() string {
 }
 
 func (LeaseState) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[4].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[5].Descriptor()
 }
 
 func (LeaseState) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[4]
+	return &file_fsm_pb_board_proto_enumTypes[5]
 }
 
 func (x LeaseState) Number() protoreflect.EnumNumber {
@@ -314,7 +372,7 @@ func (x LeaseState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaseState.Descriptor instead.
 func (LeaseState) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{5}
 }
 
 type EndedBy int32
@@ -386,11 +444,11 @@ func (x EndedBy) String() string {
 }
 
 func (EndedBy) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[5].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[6].Descriptor()
 }
 
 func (EndedBy) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[5]
+	return &file_fsm_pb_board_proto_enumTypes[6]
 }
 
 func (x EndedBy) Number() protoreflect.EnumNumber {
@@ -399,7 +457,7 @@ func (x EndedBy) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EndedBy.Descriptor instead.
 func (EndedBy) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{6}
 }
 
 // ItemStatus says whether an item can be claimed, and if not, why. It is derived from its Lease.
@@ -451,11 +509,11 @@ func (x ItemStatus) String() string {
 }
 
 func (ItemStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[6].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[7].Descriptor()
 }
 
 func (ItemStatus) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[6]
+	return &file_fsm_pb_board_proto_enumTypes[7]
 }
 
 func (x ItemStatus) Number() protoreflect.EnumNumber {
@@ -464,7 +522,7 @@ func (x ItemStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ItemStatus.Descriptor instead.
 func (ItemStatus) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{7}
 }
 
 type LoopState int32
@@ -503,11 +561,11 @@ func (x LoopState) String() string {
 }
 
 func (LoopState) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[7].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[8].Descriptor()
 }
 
 func (LoopState) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[7]
+	return &file_fsm_pb_board_proto_enumTypes[8]
 }
 
 func (x LoopState) Number() protoreflect.EnumNumber {
@@ -516,7 +574,7 @@ func (x LoopState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LoopState.Descriptor instead.
 func (LoopState) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{8}
 }
 
 type Kind int32
@@ -572,6 +630,8 @@ const (
 	Kind_KIND_QUEUE_SET           Kind = 51 // key: the pattern; reason: what changed, and why
 	Kind_KIND_LOCK                Kind = 52 // key: that of the lock, which LockPath decodes; reason: the item that it is for
 	Kind_KIND_UNLOCK              Kind = 53 // for any cause; holder: whose lock it was
+	Kind_KIND_TRIGGER_ADD         Kind = 54 // key: the pattern of its items; reason: its name
+	Kind_KIND_TRIGGER_REMOVE      Kind = 55
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64
 	Kind_KIND_REFUSED        Kind = 65
@@ -634,6 +694,8 @@ var (
 		51: "KIND_QUEUE_SET",
 		52: "KIND_LOCK",
 		53: "KIND_UNLOCK",
+		54: "KIND_TRIGGER_ADD",
+		55: "KIND_TRIGGER_REMOVE",
 		64: "KIND_CONFLICT",
 		65: "KIND_REFUSED",
 		66: "KIND_FENCE_REJECTED",
@@ -692,6 +754,8 @@ var (
 		"KIND_QUEUE_SET":           51,
 		"KIND_LOCK":                52,
 		"KIND_UNLOCK":              53,
+		"KIND_TRIGGER_ADD":         54,
+		"KIND_TRIGGER_REMOVE":      55,
 		"KIND_CONFLICT":            64,
 		"KIND_REFUSED":             65,
 		"KIND_FENCE_REJECTED":      66,
@@ -713,11 +777,11 @@ func (x Kind) String() string {
 }
 
 func (Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[8].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[9].Descriptor()
 }
 
 func (Kind) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[8]
+	return &file_fsm_pb_board_proto_enumTypes[9]
 }
 
 func (x Kind) Number() protoreflect.EnumNumber {
@@ -726,7 +790,7 @@ func (x Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Kind.Descriptor instead.
 func (Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{9}
 }
 
 type Surface int32
@@ -777,11 +841,11 @@ func (x Surface) String() string {
 }
 
 func (Surface) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[9].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[10].Descriptor()
 }
 
 func (Surface) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[9]
+	return &file_fsm_pb_board_proto_enumTypes[10]
 }
 
 func (x Surface) Number() protoreflect.EnumNumber {
@@ -790,7 +854,7 @@ func (x Surface) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Surface.Descriptor instead.
 func (Surface) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{10}
 }
 
 type Outcome int32
@@ -850,11 +914,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[10].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[11].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[10]
+	return &file_fsm_pb_board_proto_enumTypes[11]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -863,7 +927,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{11}
 }
 
 // Code names an error. Numbers are for ever.
@@ -1056,11 +1120,11 @@ func (x Code) String() string {
 }
 
 func (Code) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[11].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[12].Descriptor()
 }
 
 func (Code) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[11]
+	return &file_fsm_pb_board_proto_enumTypes[12]
 }
 
 func (x Code) Number() protoreflect.EnumNumber {
@@ -1069,7 +1133,7 @@ func (x Code) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Code.Descriptor instead.
 func (Code) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{12}
 }
 
 // Proposed says what is known of a command that got no result.
@@ -1106,11 +1170,11 @@ func (x Proposed) String() string {
 }
 
 func (Proposed) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[12].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[13].Descriptor()
 }
 
 func (Proposed) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[12]
+	return &file_fsm_pb_board_proto_enumTypes[13]
 }
 
 func (x Proposed) Number() protoreflect.EnumNumber {
@@ -1119,7 +1183,7 @@ func (x Proposed) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Proposed.Descriptor instead.
 func (Proposed) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{13}
 }
 
 type AuditOperation int32
@@ -1179,11 +1243,11 @@ func (x AuditOperation) String() string {
 }
 
 func (AuditOperation) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[13].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[14].Descriptor()
 }
 
 func (AuditOperation) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[13]
+	return &file_fsm_pb_board_proto_enumTypes[14]
 }
 
 func (x AuditOperation) Number() protoreflect.EnumNumber {
@@ -1192,7 +1256,7 @@ func (x AuditOperation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AuditOperation.Descriptor instead.
 func (AuditOperation) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
 }
 
 type AuditStatus int32
@@ -1234,11 +1298,11 @@ func (x AuditStatus) String() string {
 }
 
 func (AuditStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[14].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[15].Descriptor()
 }
 
 func (AuditStatus) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[14]
+	return &file_fsm_pb_board_proto_enumTypes[15]
 }
 
 func (x AuditStatus) Number() protoreflect.EnumNumber {
@@ -1247,7 +1311,7 @@ func (x AuditStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AuditStatus.Descriptor instead.
 func (AuditStatus) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
 }
 
 type FollowUp_Kind int32
@@ -1260,6 +1324,7 @@ const (
 	FollowUp_KIND_FOLLOWERS   FollowUp_Kind = 4 // block or unblock the items that have an entry in their after
 	FollowUp_KIND_UNLINK      FollowUp_Kind = 5 // tell the prerequisites of an item that it has ended
 	FollowUp_KIND_LOST        FollowUp_Kind = 6 // tell the ended dependents of an item that it was removed before it was done
+	FollowUp_KIND_TRIGGERS    FollowUp_Kind = 7 // post the items that triggers owe
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1272,6 +1337,7 @@ var (
 		4: "KIND_FOLLOWERS",
 		5: "KIND_UNLINK",
 		6: "KIND_LOST",
+		7: "KIND_TRIGGERS",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1281,6 +1347,7 @@ var (
 		"KIND_FOLLOWERS":   4,
 		"KIND_UNLINK":      5,
 		"KIND_LOST":        6,
+		"KIND_TRIGGERS":    7,
 	}
 )
 
@@ -1295,11 +1362,11 @@ func (x FollowUp_Kind) String() string {
 }
 
 func (FollowUp_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[15].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[16].Descriptor()
 }
 
 func (FollowUp_Kind) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[15]
+	return &file_fsm_pb_board_proto_enumTypes[16]
 }
 
 func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
@@ -1308,7 +1375,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -1673,6 +1740,7 @@ type Command struct {
 	Incarnation    string                 `protobuf:"bytes,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                             // of the board the caller knows; another one is refused (reset)
 	Entropy        uint64                 `protobuf:"varint,9,opt,name=entropy,proto3" json:"entropy,omitempty"`                                    // random bits of the leader, for ids made while applying
 	Hooked         *Hooked                `protobuf:"bytes,10,opt,name=hooked,proto3" json:"hooked,omitempty"`                                      // put in by the server that took the command from its caller
+	UnderItem      string                 `protobuf:"bytes,11,opt,name=under_item,json=underItem,proto3" json:"under_item,omitempty"`               // the item whose work this is, if no lease or loop says so; see Entry.depth (feature level 4)
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Command_Lead
@@ -1751,6 +1819,8 @@ type Command struct {
 	//	*Command_UnlockPaths
 	//	*Command_MarkRead
 	//	*Command_WorkBatch
+	//	*Command_TriggerAdd
+	//	*Command_TriggerRemove
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1854,6 +1924,13 @@ func (x *Command) GetHooked() *Hooked {
 		return x.Hooked
 	}
 	return nil
+}
+
+func (x *Command) GetUnderItem() string {
+	if x != nil {
+		return x.UnderItem
+	}
+	return ""
 }
 
 func (x *Command) GetOp() isCommand_Op {
@@ -2547,6 +2624,24 @@ func (x *Command) GetWorkBatch() *WorkBatch {
 	return nil
 }
 
+func (x *Command) GetTriggerAdd() *TriggerAdd {
+	if x != nil {
+		if x, ok := x.Op.(*Command_TriggerAdd); ok {
+			return x.TriggerAdd
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetTriggerRemove() *TriggerRemove {
+	if x != nil {
+		if x, ok := x.Op.(*Command_TriggerRemove); ok {
+			return x.TriggerRemove
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -2865,6 +2960,15 @@ type Command_WorkBatch struct {
 	WorkBatch *WorkBatch `protobuf:"bytes,183,opt,name=work_batch,json=workBatch,proto3,oneof"`
 }
 
+type Command_TriggerAdd struct {
+	// triggers
+	TriggerAdd *TriggerAdd `protobuf:"bytes,190,opt,name=trigger_add,json=triggerAdd,proto3,oneof"`
+}
+
+type Command_TriggerRemove struct {
+	TriggerRemove *TriggerRemove `protobuf:"bytes,191,opt,name=trigger_remove,json=triggerRemove,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3016,6 +3120,10 @@ func (*Command_UnlockPaths) isCommand_Op() {}
 func (*Command_MarkRead) isCommand_Op() {}
 
 func (*Command_WorkBatch) isCommand_Op() {}
+
+func (*Command_TriggerAdd) isCommand_Op() {}
+
+func (*Command_TriggerRemove) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -7491,6 +7599,395 @@ func (x *Retried) GetInputRef() string {
 	return ""
 }
 
+// TriggerAdd makes the board post one item for each matching event. The answer's key is the pattern of those items.
+// Its tally counts one change, or none if the same trigger exists already.
+type TriggerAdd struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // as the name of a principal
+	On            string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`     // a pattern
+	Post          string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"` // what the keys of the items begin with; a slash is added unless it ends in / - _ . or *
+	Event         TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`
+	Existing      bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`                 // also post an item for what is there already
+	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"` // a deeper item is posted as parked; 0: 8, at most 1,000
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TriggerAdd) Reset() {
+	*x = TriggerAdd{}
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TriggerAdd) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TriggerAdd) ProtoMessage() {}
+
+func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TriggerAdd.ProtoReflect.Descriptor instead.
+func (*TriggerAdd) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *TriggerAdd) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TriggerAdd) GetOn() string {
+	if x != nil {
+		return x.On
+	}
+	return ""
+}
+
+func (x *TriggerAdd) GetPost() string {
+	if x != nil {
+		return x.Post
+	}
+	return ""
+}
+
+func (x *TriggerAdd) GetEvent() TriggerEvent {
+	if x != nil {
+		return x.Event
+	}
+	return TriggerEvent_TRIGGER_EVENT_UNSPECIFIED
+}
+
+func (x *TriggerAdd) GetExisting() bool {
+	if x != nil {
+		return x.Existing
+	}
+	return false
+}
+
+func (x *TriggerAdd) GetMaxDepth() uint32 {
+	if x != nil {
+		return x.MaxDepth
+	}
+	return 0
+}
+
+// TriggerRemove ends a trigger. Its items stay, and events that it has matched already still get theirs.
+type TriggerRemove struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TriggerRemove) Reset() {
+	*x = TriggerRemove{}
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TriggerRemove) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TriggerRemove) ProtoMessage() {}
+
+func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TriggerRemove.ProtoReflect.Descriptor instead.
+func (*TriggerRemove) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *TriggerRemove) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// Trigger is the record of one.
+type Trigger struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	On            string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
+	Post          string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"` // a number follows it directly
+	Event         TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`
+	Existing      bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`
+	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`
+	Author        string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"` // the poster of its items
+	Rev           uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`      // of the commit that added it
+	WallMs        int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Posted        uint64                 `protobuf:"varint,10,opt,name=posted,proto3" json:"posted,omitempty"`                           // items so far
+	CatchingUp    bool                   `protobuf:"varint,11,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"` // it is still going through what was there before that commit
+	FromKey       string                 `protobuf:"bytes,12,opt,name=from_key,json=fromKey,proto3" json:"from_key,omitempty"`           // and goes on at this key
+	FromNumber    uint64                 `protobuf:"varint,13,opt,name=from_number,json=fromNumber,proto3" json:"from_number,omitempty"` // and this version or message
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trigger) Reset() {
+	*x = Trigger{}
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trigger) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trigger) ProtoMessage() {}
+
+func (x *Trigger) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
+func (*Trigger) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *Trigger) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Trigger) GetOn() string {
+	if x != nil {
+		return x.On
+	}
+	return ""
+}
+
+func (x *Trigger) GetPost() string {
+	if x != nil {
+		return x.Post
+	}
+	return ""
+}
+
+func (x *Trigger) GetEvent() TriggerEvent {
+	if x != nil {
+		return x.Event
+	}
+	return TriggerEvent_TRIGGER_EVENT_UNSPECIFIED
+}
+
+func (x *Trigger) GetExisting() bool {
+	if x != nil {
+		return x.Existing
+	}
+	return false
+}
+
+func (x *Trigger) GetMaxDepth() uint32 {
+	if x != nil {
+		return x.MaxDepth
+	}
+	return 0
+}
+
+func (x *Trigger) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *Trigger) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+func (x *Trigger) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
+	}
+	return 0
+}
+
+func (x *Trigger) GetPosted() uint64 {
+	if x != nil {
+		return x.Posted
+	}
+	return 0
+}
+
+func (x *Trigger) GetCatchingUp() bool {
+	if x != nil {
+		return x.CatchingUp
+	}
+	return false
+}
+
+func (x *Trigger) GetFromKey() string {
+	if x != nil {
+		return x.FromKey
+	}
+	return ""
+}
+
+func (x *Trigger) GetFromNumber() uint64 {
+	if x != nil {
+		return x.FromNumber
+	}
+	return 0
+}
+
+// Firing is an event whose items are not all posted yet.
+type Firing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"` // of the event
+	Sub           uint32                 `protobuf:"varint,2,opt,name=sub,proto3" json:"sub,omitempty"`
+	Ref           string                 `protobuf:"bytes,3,opt,name=ref,proto3" json:"ref,omitempty"` // the cause, as it is cited
+	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	Value         []byte                 `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	Depth         uint32                 `protobuf:"varint,8,opt,name=depth,proto3" json:"depth,omitempty"` // of the item under which the event happened
+	Chain         string                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
+	Triggers      []*Trigger             `protobuf:"bytes,10,rep,name=triggers,proto3" json:"triggers,omitempty"` // those that still owe an item
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Firing) Reset() {
+	*x = Firing{}
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Firing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Firing) ProtoMessage() {}
+
+func (x *Firing) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Firing.ProtoReflect.Descriptor instead.
+func (*Firing) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *Firing) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+func (x *Firing) GetSub() uint32 {
+	if x != nil {
+		return x.Sub
+	}
+	return 0
+}
+
+func (x *Firing) GetRef() string {
+	if x != nil {
+		return x.Ref
+	}
+	return ""
+}
+
+func (x *Firing) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Firing) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *Firing) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Firing) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Firing) GetDepth() uint32 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
+}
+
+func (x *Firing) GetChain() string {
+	if x != nil {
+		return x.Chain
+	}
+	return ""
+}
+
+func (x *Firing) GetTriggers() []*Trigger {
+	if x != nil {
+		return x.Triggers
+	}
+	return nil
+}
+
 // LockPaths gives paths to the calling loop, all or none. A path covers what is below it, and "." covers everything.
 // Each lock is a lease under the key that LockKey makes, so keepalives, Heartbeat and Release work on it.
 //
@@ -7508,7 +8005,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7520,7 +8017,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7533,7 +8030,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -7578,7 +8075,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7590,7 +8087,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7603,7 +8100,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -7647,7 +8144,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7659,7 +8156,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7672,7 +8169,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PathLock) GetPath() string {
@@ -7762,7 +8259,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7774,7 +8271,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7787,7 +8284,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -7810,7 +8307,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7822,7 +8319,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7835,7 +8332,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -7883,7 +8380,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7895,7 +8392,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7908,7 +8405,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -7935,7 +8432,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7947,7 +8444,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7960,7 +8457,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -7987,7 +8484,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7999,7 +8496,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8012,7 +8509,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -8040,7 +8537,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8052,7 +8549,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8065,7 +8562,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -8099,7 +8596,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8111,7 +8608,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8124,7 +8621,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -8160,7 +8657,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8172,7 +8669,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8185,7 +8682,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -8263,7 +8760,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8275,7 +8772,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8288,7 +8785,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -8328,7 +8825,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8340,7 +8837,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8353,7 +8850,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -8377,7 +8874,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8389,7 +8886,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8402,7 +8899,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -8460,7 +8957,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8472,7 +8969,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8485,7 +8982,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -8546,7 +9043,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8558,7 +9055,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8571,7 +9068,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Phase) GetId() string {
@@ -8733,7 +9230,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8745,7 +9242,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8758,7 +9255,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -8860,7 +9357,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8872,7 +9369,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8885,7 +9382,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -9048,7 +9545,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9060,7 +9557,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9073,7 +9570,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -9181,7 +9678,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9193,7 +9690,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9206,7 +9703,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -9319,18 +9816,22 @@ type Entry struct {
 	Summary    string                 `protobuf:"bytes,16,opt,name=summary,proto3" json:"summary,omitempty"`     // what it says, on one line; stored by another: show it fenced
 	Execution  string                 `protobuf:"bytes,17,opt,name=execution,proto3" json:"execution,omitempty"` // in which it was written
 	// Beside each other, or a version would take an eighth more memory.
-	Deleted       bool `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	Late          bool `protobuf:"varint,13,opt,name=late,proto3" json:"late,omitempty"`         // partial work that arrived after its lease ended
-	First         bool `protobuf:"varint,18,opt,name=first,proto3" json:"first,omitempty"`       // the key had no record before: nothing older was ever given up
-	Appended      bool `protobuf:"varint,19,opt,name=appended,proto3" json:"appended,omitempty"` // an item appended to an owned or leased key (feature level 2)
-	Keep          bool `protobuf:"varint,20,opt,name=keep,proto3" json:"keep,omitempty"`         // removing the item of for_claim leaves this key (feature level 2)
+	Deleted  bool `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Late     bool `protobuf:"varint,13,opt,name=late,proto3" json:"late,omitempty"`         // partial work that arrived after its lease ended
+	First    bool `protobuf:"varint,18,opt,name=first,proto3" json:"first,omitempty"`       // the key had no record before: nothing older was ever given up
+	Appended bool `protobuf:"varint,19,opt,name=appended,proto3" json:"appended,omitempty"` // an item appended to an owned or leased key (feature level 2)
+	Keep     bool `protobuf:"varint,20,opt,name=keep,proto3" json:"keep,omitempty"`         // removing the item of for_claim leaves this key (feature level 2)
+	// Of the input of an item (feature level 4).
+	Triggered     bool   `protobuf:"varint,21,opt,name=triggered,proto3" json:"triggered,omitempty"` // a trigger posted it, and cites has its cause
+	Depth         uint32 `protobuf:"varint,22,opt,name=depth,proto3" json:"depth,omitempty"`         // how many triggers led to the item
+	Chain         string `protobuf:"bytes,23,opt,name=chain,proto3" json:"chain,omitempty"`          // the names of the last of them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9342,7 +9843,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9355,7 +9856,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Entry) GetKey() string {
@@ -9498,6 +9999,27 @@ func (x *Entry) GetKeep() bool {
 	return false
 }
 
+func (x *Entry) GetTriggered() bool {
+	if x != nil {
+		return x.Triggered
+	}
+	return false
+}
+
+func (x *Entry) GetDepth() uint32 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
+}
+
+func (x *Entry) GetChain() string {
+	if x != nil {
+		return x.Chain
+	}
+	return ""
+}
+
 // Invalidation is what is kept of a record that was invalidated.
 type Invalidation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9516,7 +10038,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9528,7 +10050,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9541,7 +10063,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -9619,7 +10141,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9631,7 +10153,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9644,7 +10166,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Readers) GetRef() string {
@@ -9684,7 +10206,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9696,7 +10218,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9709,7 +10231,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -9780,7 +10302,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9792,7 +10314,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9805,7 +10327,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -9842,7 +10364,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9854,7 +10376,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9867,7 +10389,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Mark) GetRef() string {
@@ -9919,7 +10441,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9931,7 +10453,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9944,7 +10466,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Previous) GetOwner() string {
@@ -10086,7 +10608,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10098,7 +10620,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10111,7 +10633,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Lease) GetKey() string {
@@ -10481,7 +11003,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10493,7 +11015,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10506,7 +11028,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Ended) GetKey() string {
@@ -10592,7 +11114,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10604,7 +11126,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10617,7 +11139,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Loop) GetId() string {
@@ -10777,7 +11299,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10789,7 +11311,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10802,7 +11324,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -10937,7 +11459,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10949,7 +11471,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10962,7 +11484,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Kept) GetId() string {
@@ -11126,7 +11648,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11138,7 +11660,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11151,7 +11673,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -11353,7 +11875,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11365,7 +11887,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11378,7 +11900,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Node) GetId() string {
@@ -11457,7 +11979,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11469,7 +11991,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11482,7 +12004,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -11542,7 +12064,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11554,7 +12076,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11567,7 +12089,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -11687,7 +12209,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11699,7 +12221,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11712,7 +12234,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -11852,7 +12374,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11864,7 +12386,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11877,7 +12399,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Usage) GetPattern() string {
@@ -11948,7 +12470,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11960,7 +12482,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11973,7 +12495,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -12008,7 +12530,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12020,7 +12542,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12033,7 +12555,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -12066,7 +12588,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12078,7 +12600,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12091,7 +12613,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -12155,7 +12677,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12167,7 +12689,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12180,7 +12702,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -12268,7 +12790,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12280,7 +12802,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12293,7 +12815,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Steered) GetId() string {
@@ -12357,7 +12879,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12369,7 +12891,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12382,7 +12904,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -12522,6 +13044,7 @@ type Result struct {
 	Rule           string                 `protobuf:"bytes,98,opt,name=rule,proto3" json:"rule,omitempty"`                                             // the pattern of the rule that keeps a claim back
 	Open           bool                   `protobuf:"varint,99,opt,name=open,proto3" json:"open,omitempty"`                                            // claim_next found nothing, and a rule says that more items are coming
 	Locks          []*PathLock            `protobuf:"bytes,100,rep,name=locks,proto3" json:"locks,omitempty"`                                          // lock_paths; unlock_paths: the first few locks of others that it left
+	Depth          uint32                 `protobuf:"varint,101,opt,name=depth,proto3" json:"depth,omitempty"`                                         // claim: how many triggers led to the item
 	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`             // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -12530,7 +13053,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12542,7 +13065,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12555,7 +13078,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -13006,6 +13529,13 @@ func (x *Result) GetLocks() []*PathLock {
 	return nil
 }
 
+func (x *Result) GetDepth() uint32 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
+}
+
 func (x *Result) GetForgetLane() bool {
 	if x != nil {
 		return x.ForgetLane
@@ -13044,7 +13574,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13056,7 +13586,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13069,7 +13599,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -13189,7 +13719,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13201,7 +13731,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13214,7 +13744,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Need) GetKey() string {
@@ -13249,7 +13779,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13261,7 +13791,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13274,7 +13804,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -13312,7 +13842,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13324,7 +13854,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13337,7 +13867,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -13414,7 +13944,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13426,7 +13956,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13439,7 +13969,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *BoardHead) GetName() string {
@@ -13668,7 +14198,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13680,7 +14210,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13693,7 +14223,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Execution) GetId() string {
@@ -13758,7 +14288,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13770,7 +14300,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13783,7 +14313,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -13842,7 +14372,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13854,7 +14384,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13867,7 +14397,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -14016,7 +14546,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14028,7 +14558,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14041,7 +14571,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -14083,7 +14613,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14095,7 +14625,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14108,7 +14638,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -14136,7 +14666,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14148,7 +14678,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14161,7 +14691,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -14226,6 +14756,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_QueueRule
 	//	*SnapshotRecord_FollowUp
 	//	*SnapshotRecord_Steered
+	//	*SnapshotRecord_Trigger
+	//	*SnapshotRecord_Firing
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -14234,7 +14766,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14246,7 +14778,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14259,7 +14791,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -14600,6 +15132,24 @@ func (x *SnapshotRecord) GetSteered() *Steered {
 	return nil
 }
 
+func (x *SnapshotRecord) GetTrigger() *Trigger {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Trigger); ok {
+			return x.Trigger
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetFiring() *Firing {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Firing); ok {
+			return x.Firing
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -14755,6 +15305,14 @@ type SnapshotRecord_Steered struct {
 	Steered *Steered `protobuf:"bytes,76,opt,name=steered,proto3,oneof"`
 }
 
+type SnapshotRecord_Trigger struct {
+	Trigger *Trigger `protobuf:"bytes,77,opt,name=trigger,proto3,oneof"`
+}
+
+type SnapshotRecord_Firing struct {
+	Firing *Firing `protobuf:"bytes,78,opt,name=firing,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -14827,6 +15385,10 @@ func (*SnapshotRecord_FollowUp) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Steered) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_Trigger) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Firing) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -14841,7 +15403,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14853,7 +15415,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14866,7 +15428,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Job) GetId() uint64 {
@@ -14910,7 +15472,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14922,7 +15484,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14935,7 +15497,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Floor) GetKey() string {
@@ -14970,7 +15532,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14982,7 +15544,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14995,7 +15557,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -15024,7 +15586,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15036,7 +15598,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15049,7 +15611,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -15108,7 +15670,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xcb)\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xfb*\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -15120,7 +15682,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vincarnation\x18\b \x01(\tR\vincarnation\x12\x18\n" +
 	"\aentropy\x18\t \x01(\x04R\aentropy\x122\n" +
 	"\x06hooked\x18\n" +
-	" \x01(\v2\x1a.raftboard.board.v1.HookedR\x06hooked\x12.\n" +
+	" \x01(\v2\x1a.raftboard.board.v1.HookedR\x06hooked\x12\x1d\n" +
+	"\n" +
+	"under_item\x18\v \x01(\tR\tunderItem\x12.\n" +
 	"\x04lead\x18\x14 \x01(\v2\x18.raftboard.board.v1.LeadH\x00R\x04lead\x12.\n" +
 	"\x04tick\x18\x15 \x01(\v2\x18.raftboard.board.v1.TickH\x00R\x04tick\x121\n" +
 	"\x05level\x18\x16 \x01(\v2\x19.raftboard.board.v1.LevelH\x00R\x05level\x128\n" +
@@ -15219,7 +15783,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\funlock_paths\x18\xb5\x01 \x01(\v2\x1f.raftboard.board.v1.UnlockPathsH\x00R\vunlockPaths\x12<\n" +
 	"\tmark_read\x18\xb6\x01 \x01(\v2\x1c.raftboard.board.v1.MarkReadH\x00R\bmarkRead\x12?\n" +
 	"\n" +
-	"work_batch\x18\xb7\x01 \x01(\v2\x1d.raftboard.board.v1.WorkBatchH\x00R\tworkBatchB\x04\n" +
+	"work_batch\x18\xb7\x01 \x01(\v2\x1d.raftboard.board.v1.WorkBatchH\x00R\tworkBatch\x12B\n" +
+	"\vtrigger_add\x18\xbe\x01 \x01(\v2\x1e.raftboard.board.v1.TriggerAddH\x00R\n" +
+	"triggerAdd\x12K\n" +
+	"\x0etrigger_remove\x18\xbf\x01 \x01(\v2!.raftboard.board.v1.TriggerRemoveH\x00R\rtriggerRemoveB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -15604,7 +16171,46 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x10\n" +
 	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1b\n" +
-	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xab\x01\n" +
+	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xb5\x01\n" +
+	"\n" +
+	"TriggerAdd\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02on\x18\x02 \x01(\tR\x02on\x12\x12\n" +
+	"\x04post\x18\x03 \x01(\tR\x04post\x126\n" +
+	"\x05event\x18\x04 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1a\n" +
+	"\bexisting\x18\x05 \x01(\bR\bexisting\x12\x1b\n" +
+	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\"#\n" +
+	"\rTriggerRemove\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xea\x02\n" +
+	"\aTrigger\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02on\x18\x02 \x01(\tR\x02on\x12\x12\n" +
+	"\x04post\x18\x03 \x01(\tR\x04post\x126\n" +
+	"\x05event\x18\x04 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1a\n" +
+	"\bexisting\x18\x05 \x01(\bR\bexisting\x12\x1b\n" +
+	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\x12\x16\n" +
+	"\x06author\x18\a \x01(\tR\x06author\x12\x10\n" +
+	"\x03rev\x18\b \x01(\x04R\x03rev\x12\x17\n" +
+	"\awall_ms\x18\t \x01(\x03R\x06wallMs\x12\x16\n" +
+	"\x06posted\x18\n" +
+	" \x01(\x04R\x06posted\x12\x1f\n" +
+	"\vcatching_up\x18\v \x01(\bR\n" +
+	"catchingUp\x12\x19\n" +
+	"\bfrom_key\x18\f \x01(\tR\afromKey\x12\x1f\n" +
+	"\vfrom_number\x18\r \x01(\x04R\n" +
+	"fromNumber\"\xfb\x01\n" +
+	"\x06Firing\x12\x10\n" +
+	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
+	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x10\n" +
+	"\x03ref\x18\x03 \x01(\tR\x03ref\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x16\n" +
+	"\x06author\x18\x05 \x01(\tR\x06author\x12\x14\n" +
+	"\x05value\x18\x06 \x01(\fR\x05value\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12\x14\n" +
+	"\x05depth\x18\b \x01(\rR\x05depth\x12\x14\n" +
+	"\x05chain\x18\t \x01(\tR\x05chain\x127\n" +
+	"\btriggers\x18\n" +
+	" \x03(\v2\x1b.raftboard.board.v1.TriggerR\btriggers\"\xab\x01\n" +
 	"\tLockPaths\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -15803,7 +16409,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\rR\rconflictNames\x12!\n" +
 	"\flease_states\x18\v \x01(\rR\vleaseStates\x126\n" +
 	"\x05files\x18\x14 \x01(\v2 .raftboard.board.v1.FileSettingsR\x05files\x125\n" +
-	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\x87\x04\n" +
+	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\xd1\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -15828,7 +16434,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04late\x18\r \x01(\bR\x04late\x12\x14\n" +
 	"\x05first\x18\x12 \x01(\bR\x05first\x12\x1a\n" +
 	"\bappended\x18\x13 \x01(\bR\bappended\x12\x12\n" +
-	"\x04keep\x18\x14 \x01(\bR\x04keep\"\xdf\x01\n" +
+	"\x04keep\x18\x14 \x01(\bR\x04keep\x12\x1c\n" +
+	"\ttriggered\x18\x15 \x01(\bR\ttriggered\x12\x14\n" +
+	"\x05depth\x18\x16 \x01(\rR\x05depth\x12\x14\n" +
+	"\x05chain\x18\x17 \x01(\tR\x05chain\"\xdf\x01\n" +
 	"\fInvalidation\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x16\n" +
@@ -16130,7 +16739,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05count\x18\x04 \x01(\x04R\x05count\x12 \n" +
 	"\fdone_wall_ms\x18\x05 \x01(\x03R\n" +
 	"doneWallMs\x12*\n" +
-	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\"\xc8\x03\n" +
+	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\"\xdb\x03\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -16145,7 +16754,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\acommand\x18\t \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\x12\x1c\n" +
 	"\n" +
 	"until_t_ms\x18\n" +
-	" \x01(\x03R\buntilTMs\"\x83\x01\n" +
+	" \x01(\x03R\buntilTMs\"\x96\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -16155,7 +16764,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"KIND_UNMET\x10\x03\x12\x12\n" +
 	"\x0eKIND_FOLLOWERS\x10\x04\x12\x0f\n" +
 	"\vKIND_UNLINK\x10\x05\x12\r\n" +
-	"\tKIND_LOST\x10\x06\"\x9a\x01\n" +
+	"\tKIND_LOST\x10\x06\x12\x11\n" +
+	"\rKIND_TRIGGERS\x10\a\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -16174,7 +16784,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xfe\x11\n" +
+	" \x01(\x04R\bassigned\"\x94\x12\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -16250,7 +16860,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x10time_limit_in_ms\x18a \x01(\x03R\rtimeLimitInMs\x12\x12\n" +
 	"\x04rule\x18b \x01(\tR\x04rule\x12\x12\n" +
 	"\x04open\x18c \x01(\bR\x04open\x122\n" +
-	"\x05locks\x18d \x03(\v2\x1c.raftboard.board.v1.PathLockR\x05locks\x12 \n" +
+	"\x05locks\x18d \x03(\v2\x1c.raftboard.board.v1.PathLockR\x05locks\x12\x14\n" +
+	"\x05depth\x18e \x01(\rR\x05depth\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
@@ -16378,7 +16989,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xcc\x10\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xbb\x11\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -16423,7 +17034,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"queue_rule\x18J \x01(\v2\x1d.raftboard.board.v1.QueueRuleH\x00R\tqueueRule\x12;\n" +
 	"\tfollow_up\x18K \x01(\v2\x1c.raftboard.board.v1.FollowUpH\x00R\bfollowUp\x127\n" +
-	"\asteered\x18L \x01(\v2\x1b.raftboard.board.v1.SteeredH\x00R\asteered\x12\x12\n" +
+	"\asteered\x18L \x01(\v2\x1b.raftboard.board.v1.SteeredH\x00R\asteered\x127\n" +
+	"\atrigger\x18M \x01(\v2\x1b.raftboard.board.v1.TriggerH\x00R\atrigger\x124\n" +
+	"\x06firing\x18N \x01(\v2\x1a.raftboard.board.v1.FiringH\x00R\x06firing\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -16451,7 +17064,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rROLE_OPERATOR\x10\x04\x12\x11\n" +
 	"\rROLE_DIGESTER\x10\x05\x12\x11\n" +
 	"\rROLE_OBSERVER\x10\x06\x12\x0f\n" +
-	"\vROLE_BACKUP\x10\a*\x9b\x01\n" +
+	"\vROLE_BACKUP\x10\a*\xb3\x01\n" +
+	"\fTriggerEvent\x12\x1d\n" +
+	"\x19TRIGGER_EVENT_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13TRIGGER_EVENT_WRITE\x10\x01\x12\x16\n" +
+	"\x12TRIGGER_EVENT_DONE\x10\x02\x12\x18\n" +
+	"\x14TRIGGER_EVENT_PARKED\x10\x03\x12\x1d\n" +
+	"\x19TRIGGER_EVENT_INVALIDATED\x10\x04\x12\x1a\n" +
+	"\x16TRIGGER_EVENT_QUESTION\x10\x05*\x9b\x01\n" +
 	"\rPhaseStrategy\x12\x1e\n" +
 	"\x1aPHASE_STRATEGY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PHASE_STRATEGY_MERGE\x10\x01\x12\x18\n" +
@@ -16510,7 +17130,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
 	"\x13LOOP_STATE_INACTIVE\x10\x02\x12\x14\n" +
-	"\x10LOOP_STATE_ENDED\x10\x03*\xe5\b\n" +
+	"\x10LOOP_STATE_ENDED\x10\x03*\x94\t\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_APPEND\x10\x01\x12\f\n" +
@@ -16562,7 +17182,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tKIND_EDIT\x102\x12\x12\n" +
 	"\x0eKIND_QUEUE_SET\x103\x12\r\n" +
 	"\tKIND_LOCK\x104\x12\x0f\n" +
-	"\vKIND_UNLOCK\x105\x12\x11\n" +
+	"\vKIND_UNLOCK\x105\x12\x14\n" +
+	"\x10KIND_TRIGGER_ADD\x106\x12\x17\n" +
+	"\x13KIND_TRIGGER_REMOVE\x107\x12\x11\n" +
 	"\rKIND_CONFLICT\x10@\x12\x10\n" +
 	"\fKIND_REFUSED\x10A\x12\x17\n" +
 	"\x13KIND_FENCE_REJECTED\x10B\x12\r\n" +
@@ -16689,427 +17311,439 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_board_proto_rawDescData
 }
 
-var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 16)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
+var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 131)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
-	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
-	(PhaseStatus)(0),         // 2: raftboard.board.v1.PhaseStatus
-	(Mode)(0),                // 3: raftboard.board.v1.Mode
-	(LeaseState)(0),          // 4: raftboard.board.v1.LeaseState
-	(EndedBy)(0),             // 5: raftboard.board.v1.EndedBy
-	(ItemStatus)(0),          // 6: raftboard.board.v1.ItemStatus
-	(LoopState)(0),           // 7: raftboard.board.v1.LoopState
-	(Kind)(0),                // 8: raftboard.board.v1.Kind
-	(Surface)(0),             // 9: raftboard.board.v1.Surface
-	(Outcome)(0),             // 10: raftboard.board.v1.Outcome
-	(Code)(0),                // 11: raftboard.board.v1.Code
-	(Proposed)(0),            // 12: raftboard.board.v1.Proposed
-	(AuditOperation)(0),      // 13: raftboard.board.v1.AuditOperation
-	(AuditStatus)(0),         // 14: raftboard.board.v1.AuditStatus
-	(FollowUp_Kind)(0),       // 15: raftboard.board.v1.FollowUp.Kind
-	(*Actor)(nil),            // 16: raftboard.board.v1.Actor
-	(*Credential)(nil),       // 17: raftboard.board.v1.Credential
-	(*Stamp)(nil),            // 18: raftboard.board.v1.Stamp
-	(*Batch)(nil),            // 19: raftboard.board.v1.Batch
-	(*Command)(nil),          // 20: raftboard.board.v1.Command
-	(*Hooked)(nil),           // 21: raftboard.board.v1.Hooked
-	(*Lead)(nil),             // 22: raftboard.board.v1.Lead
-	(*Tick)(nil),             // 23: raftboard.board.v1.Tick
-	(*Level)(nil),            // 24: raftboard.board.v1.Level
-	(*NodePut)(nil),          // 25: raftboard.board.v1.NodePut
-	(*NodeDrop)(nil),         // 26: raftboard.board.v1.NodeDrop
-	(*ClusterSet)(nil),       // 27: raftboard.board.v1.ClusterSet
-	(*CredentialPut)(nil),    // 28: raftboard.board.v1.CredentialPut
-	(*CredentialRevoke)(nil), // 29: raftboard.board.v1.CredentialRevoke
-	(*ForgetLanes)(nil),      // 30: raftboard.board.v1.ForgetLanes
-	(*BoardCreate)(nil),      // 31: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 32: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 33: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 34: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 35: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 36: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 37: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 38: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 39: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 40: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 41: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 42: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 43: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 44: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 45: raftboard.board.v1.Set
-	(*Append)(nil),           // 46: raftboard.board.v1.Append
-	(*Delete)(nil),           // 47: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 48: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 49: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 50: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 51: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 52: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 53: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 54: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 55: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 56: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 57: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 58: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 59: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 60: raftboard.board.v1.Release
-	(*Complete)(nil),         // 61: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 62: raftboard.board.v1.Fail
-	(*WorkBatch)(nil),        // 63: raftboard.board.v1.WorkBatch
-	(*WorkStep)(nil),         // 64: raftboard.board.v1.WorkStep
-	(*Reopen)(nil),           // 65: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 66: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 67: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 68: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 69: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 70: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 71: raftboard.board.v1.Purge
-	(*Selection)(nil),        // 72: raftboard.board.v1.Selection
-	(*CancelItems)(nil),      // 73: raftboard.board.v1.CancelItems
-	(*RetryItems)(nil),       // 74: raftboard.board.v1.RetryItems
-	(*EditItems)(nil),        // 75: raftboard.board.v1.EditItems
-	(*KeyList)(nil),          // 76: raftboard.board.v1.KeyList
-	(*QueueSet)(nil),         // 77: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 78: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 79: raftboard.board.v1.QueueRule
-	(*Grants)(nil),           // 80: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 81: raftboard.board.v1.Retried
-	(*LockPaths)(nil),        // 82: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 83: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 84: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 85: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 86: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 87: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 88: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 89: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 90: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 91: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 92: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 93: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 94: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 95: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 96: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 97: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 98: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 99: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 100: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 101: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 102: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 103: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 104: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 105: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 106: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 107: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 108: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 109: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 110: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 111: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 112: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 113: raftboard.board.v1.Kept
-	(*Event)(nil),            // 114: raftboard.board.v1.Event
-	(*Node)(nil),             // 115: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 116: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 117: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 118: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 119: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 120: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 121: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 122: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 123: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 124: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 125: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 126: raftboard.board.v1.Result
-	(*Tally)(nil),            // 127: raftboard.board.v1.Tally
-	(*Need)(nil),             // 128: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 129: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 130: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 131: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 132: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 133: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 134: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 135: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 136: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 137: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 138: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 139: raftboard.board.v1.Job
-	(*Floor)(nil),            // 140: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 141: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 142: raftboard.board.v1.Wording
-	(*Post)(nil),             // 143: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 144: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 145: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 146: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 147: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 148: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 149: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 150: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 151: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 152: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 153: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 154: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 155: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 156: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 157: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 158: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 159: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 160: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 161: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 162: raftboard.board.v1.MarkRead
-	(*FileSettings)(nil),     // 163: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 164: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 165: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 166: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 167: raftboard.board.v1.Watermark
-	(*File)(nil),             // 168: raftboard.board.v1.File
-	(*FileChange)(nil),       // 169: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 170: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 171: raftboard.board.v1.Member
+	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
+	(PhaseStrategy)(0),       // 2: raftboard.board.v1.PhaseStrategy
+	(PhaseStatus)(0),         // 3: raftboard.board.v1.PhaseStatus
+	(Mode)(0),                // 4: raftboard.board.v1.Mode
+	(LeaseState)(0),          // 5: raftboard.board.v1.LeaseState
+	(EndedBy)(0),             // 6: raftboard.board.v1.EndedBy
+	(ItemStatus)(0),          // 7: raftboard.board.v1.ItemStatus
+	(LoopState)(0),           // 8: raftboard.board.v1.LoopState
+	(Kind)(0),                // 9: raftboard.board.v1.Kind
+	(Surface)(0),             // 10: raftboard.board.v1.Surface
+	(Outcome)(0),             // 11: raftboard.board.v1.Outcome
+	(Code)(0),                // 12: raftboard.board.v1.Code
+	(Proposed)(0),            // 13: raftboard.board.v1.Proposed
+	(AuditOperation)(0),      // 14: raftboard.board.v1.AuditOperation
+	(AuditStatus)(0),         // 15: raftboard.board.v1.AuditStatus
+	(FollowUp_Kind)(0),       // 16: raftboard.board.v1.FollowUp.Kind
+	(*Actor)(nil),            // 17: raftboard.board.v1.Actor
+	(*Credential)(nil),       // 18: raftboard.board.v1.Credential
+	(*Stamp)(nil),            // 19: raftboard.board.v1.Stamp
+	(*Batch)(nil),            // 20: raftboard.board.v1.Batch
+	(*Command)(nil),          // 21: raftboard.board.v1.Command
+	(*Hooked)(nil),           // 22: raftboard.board.v1.Hooked
+	(*Lead)(nil),             // 23: raftboard.board.v1.Lead
+	(*Tick)(nil),             // 24: raftboard.board.v1.Tick
+	(*Level)(nil),            // 25: raftboard.board.v1.Level
+	(*NodePut)(nil),          // 26: raftboard.board.v1.NodePut
+	(*NodeDrop)(nil),         // 27: raftboard.board.v1.NodeDrop
+	(*ClusterSet)(nil),       // 28: raftboard.board.v1.ClusterSet
+	(*CredentialPut)(nil),    // 29: raftboard.board.v1.CredentialPut
+	(*CredentialRevoke)(nil), // 30: raftboard.board.v1.CredentialRevoke
+	(*ForgetLanes)(nil),      // 31: raftboard.board.v1.ForgetLanes
+	(*BoardCreate)(nil),      // 32: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 33: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 34: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 35: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 36: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 37: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 38: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 39: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 40: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 41: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 42: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 43: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 44: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 45: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 46: raftboard.board.v1.Set
+	(*Append)(nil),           // 47: raftboard.board.v1.Append
+	(*Delete)(nil),           // 48: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 49: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 50: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 51: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 52: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 53: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 54: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 55: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 56: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 57: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 58: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 59: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 60: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 61: raftboard.board.v1.Release
+	(*Complete)(nil),         // 62: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 63: raftboard.board.v1.Fail
+	(*WorkBatch)(nil),        // 64: raftboard.board.v1.WorkBatch
+	(*WorkStep)(nil),         // 65: raftboard.board.v1.WorkStep
+	(*Reopen)(nil),           // 66: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 67: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 68: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 69: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 70: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 71: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 72: raftboard.board.v1.Purge
+	(*Selection)(nil),        // 73: raftboard.board.v1.Selection
+	(*CancelItems)(nil),      // 74: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 75: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 76: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 77: raftboard.board.v1.KeyList
+	(*QueueSet)(nil),         // 78: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 79: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 80: raftboard.board.v1.QueueRule
+	(*Grants)(nil),           // 81: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 82: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 83: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 84: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 85: raftboard.board.v1.Trigger
+	(*Firing)(nil),           // 86: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 87: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 88: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 89: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 90: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 91: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 92: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 93: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 94: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 95: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 96: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 97: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 98: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 99: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 100: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 101: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 102: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 103: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 104: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 105: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 106: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 107: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 108: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 109: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 110: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 111: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 112: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 113: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 114: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 115: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 116: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 117: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 118: raftboard.board.v1.Kept
+	(*Event)(nil),            // 119: raftboard.board.v1.Event
+	(*Node)(nil),             // 120: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 121: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 122: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 123: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 124: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 125: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 126: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 127: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 128: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 129: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 130: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 131: raftboard.board.v1.Result
+	(*Tally)(nil),            // 132: raftboard.board.v1.Tally
+	(*Need)(nil),             // 133: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 134: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 135: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 136: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 137: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 138: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 139: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 140: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 141: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 142: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 143: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 144: raftboard.board.v1.Job
+	(*Floor)(nil),            // 145: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 146: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 147: raftboard.board.v1.Wording
+	(*Post)(nil),             // 148: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 149: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 150: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 151: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 152: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 153: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 154: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 155: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 156: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 157: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 158: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 159: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 160: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 161: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 162: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 163: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 164: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 165: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 166: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 167: raftboard.board.v1.MarkRead
+	(*FileSettings)(nil),     // 168: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 169: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 170: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 171: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 172: raftboard.board.v1.Watermark
+	(*File)(nil),             // 173: raftboard.board.v1.File
+	(*FileChange)(nil),       // 174: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 175: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 176: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
 	0,   // 1: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
-	18,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
-	20,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
-	16,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	21,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	22,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	23,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	24,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	25,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	26,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	27,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	31,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	32,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	33,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	34,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	35,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	36,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	37,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	38,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	28,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	29,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	30,  // 22: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	40,  // 23: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	43,  // 24: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	44,  // 25: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	39,  // 26: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	45,  // 27: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	46,  // 28: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	47,  // 29: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	51,  // 30: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	55,  // 31: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	52,  // 32: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	53,  // 33: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	56,  // 34: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	57,  // 35: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	59,  // 36: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	60,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	61,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	62,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	65,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	66,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	67,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	58,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	68,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	71,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	85,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	89,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	90,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	91,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	92,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	93,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	94,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	95,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	96,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	143, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	144, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	145, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	146, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	147, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	148, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	149, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	150, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	151, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	152, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	153, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	154, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	155, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	156, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	157, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	158, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	159, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	160, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	161, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	73,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	74,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	75,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	77,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	82,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	83,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	162, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	63,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	115, // 82: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	17,  // 83: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	101, // 84: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	101, // 85: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	41,  // 86: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	42,  // 87: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	42,  // 88: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	42,  // 89: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	42,  // 90: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	42,  // 91: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	49,  // 92: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	42,  // 93: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 94: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	46,  // 95: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	47,  // 96: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	56,  // 97: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 98: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	61,  // 99: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	62,  // 100: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	92,  // 101: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	143, // 102: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	151, // 103: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	152, // 104: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	153, // 105: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	154, // 106: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	155, // 107: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	156, // 108: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	48,  // 109: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	50,  // 110: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	54,  // 111: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	57,  // 112: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	64,  // 113: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	61,  // 114: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	62,  // 115: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	60,  // 116: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	57,  // 117: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	69,  // 118: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	70,  // 119: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	42,  // 120: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	4,   // 121: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 122: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	72,  // 123: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	72,  // 124: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	72,  // 125: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	76,  // 126: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	76,  // 127: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	78,  // 128: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	78,  // 129: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	80,  // 130: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	42,  // 131: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	86,  // 132: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	87,  // 133: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	88,  // 134: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	42,  // 135: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	88,  // 136: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 137: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 138: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	87,  // 139: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	88,  // 140: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 141: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	100, // 142: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	163, // 143: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 144: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	42,  // 145: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	105, // 146: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	103, // 147: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 148: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 149: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 150: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	108, // 151: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	81,  // 152: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	5,   // 153: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 154: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	110, // 155: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	56,  // 156: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	57,  // 157: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	159, // 158: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	82,  // 159: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	10,  // 160: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 161: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 162: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 163: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 164: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 165: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	116, // 166: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	115, // 167: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	17,  // 168: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	70,  // 169: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	122, // 170: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	121, // 171: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	15,  // 172: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	20,  // 173: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	127, // 174: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	10,  // 175: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 176: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	142, // 177: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	108, // 178: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	125, // 179: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	110, // 180: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	129, // 181: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	126, // 182: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 183: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	127, // 184: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	128, // 185: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	110, // 186: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 187: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	81,  // 188: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	84,  // 189: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	164, // 190: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 191: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 192: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	117, // 193: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	101, // 194: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	118, // 195: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	165, // 196: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	97,  // 197: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	98,  // 198: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 199: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 200: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	137, // 201: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	131, // 202: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	102, // 203: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	109, // 204: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	111, // 205: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	113, // 206: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	114, // 207: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	136, // 208: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	141, // 209: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	135, // 210: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	103, // 211: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	104, // 212: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	106, // 213: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	119, // 214: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	140, // 215: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	37,  // 216: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	97,  // 217: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	98,  // 218: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	99,  // 219: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	134, // 220: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	133, // 221: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	97,  // 222: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	132, // 223: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	112, // 224: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	166, // 225: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	167, // 226: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	168, // 227: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	169, // 228: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	170, // 229: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	171, // 230: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	139, // 231: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	102, // 232: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	120, // 233: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	79,  // 234: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	123, // 235: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	124, // 236: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	20,  // 237: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	117, // 238: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	239, // [239:239] is the sub-list for method output_type
-	239, // [239:239] is the sub-list for method input_type
-	239, // [239:239] is the sub-list for extension type_name
-	239, // [239:239] is the sub-list for extension extendee
-	0,   // [0:239] is the sub-list for field type_name
+	19,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
+	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
+	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
+	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	23,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	24,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	25,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	26,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	27,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	28,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	32,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	33,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	34,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	35,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	36,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	37,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	38,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	39,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	29,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	30,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	31,  // 22: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	41,  // 23: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	44,  // 24: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	45,  // 25: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	40,  // 26: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	46,  // 27: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	47,  // 28: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	48,  // 29: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	52,  // 30: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	56,  // 31: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	53,  // 32: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	54,  // 33: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	57,  // 34: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 35: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	60,  // 36: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	61,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	62,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	66,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	67,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	68,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	59,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	69,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	72,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	90,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	94,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	95,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	96,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	97,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	98,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	99,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	100, // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	101, // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	148, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	149, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	150, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	151, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	152, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	153, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	154, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	155, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	156, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	157, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	158, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	159, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	160, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	161, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	162, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	163, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	164, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	165, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	166, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	74,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	75,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	76,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	78,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	87,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	88,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	167, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	64,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	83,  // 82: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	84,  // 83: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	120, // 84: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 85: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	106, // 86: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	106, // 87: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	42,  // 88: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 89: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 90: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 91: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 92: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 93: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	50,  // 94: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 95: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 96: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 97: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 98: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 99: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 100: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 101: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 102: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	97,  // 103: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	148, // 104: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	156, // 105: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	157, // 106: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	158, // 107: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	159, // 108: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	160, // 109: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	161, // 110: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	49,  // 111: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 112: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 113: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	58,  // 114: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	65,  // 115: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 116: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 117: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 118: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 119: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 120: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 121: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 122: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	5,   // 123: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 124: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 125: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 126: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 127: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 128: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 129: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	79,  // 130: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	79,  // 131: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	81,  // 132: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	1,   // 133: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 134: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	85,  // 135: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	43,  // 136: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	91,  // 137: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	92,  // 138: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 139: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 140: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	93,  // 141: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 142: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 143: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	92,  // 144: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 145: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 146: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	105, // 147: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	168, // 148: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 149: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 150: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	110, // 151: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	108, // 152: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 153: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 154: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 155: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	113, // 156: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	82,  // 157: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	6,   // 158: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 159: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	115, // 160: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	57,  // 161: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 162: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	164, // 163: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	87,  // 164: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 165: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 166: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 167: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 168: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 169: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 170: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	121, // 171: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	120, // 172: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 173: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 174: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	127, // 175: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	126, // 176: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 177: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 178: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	132, // 179: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 180: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 181: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	147, // 182: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	113, // 183: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	130, // 184: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	115, // 185: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	134, // 186: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	131, // 187: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 188: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	132, // 189: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	133, // 190: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	115, // 191: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 192: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	82,  // 193: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	89,  // 194: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	169, // 195: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 196: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 197: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	122, // 198: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	106, // 199: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	123, // 200: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	170, // 201: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	102, // 202: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	103, // 203: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 204: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 205: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	142, // 206: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	136, // 207: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	107, // 208: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	114, // 209: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	116, // 210: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	118, // 211: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	119, // 212: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	141, // 213: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	146, // 214: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	140, // 215: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	108, // 216: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	109, // 217: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	111, // 218: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	124, // 219: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	145, // 220: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 221: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	102, // 222: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	103, // 223: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	104, // 224: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	139, // 225: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	138, // 226: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	102, // 227: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	137, // 228: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	117, // 229: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	171, // 230: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	172, // 231: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	173, // 232: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	174, // 233: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	175, // 234: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	176, // 235: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	144, // 236: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	107, // 237: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	125, // 238: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 239: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	128, // 240: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	129, // 241: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	85,  // 242: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	86,  // 243: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	21,  // 244: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	122, // 245: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	246, // [246:246] is the sub-list for method output_type
+	246, // [246:246] is the sub-list for method input_type
+	246, // [246:246] is the sub-list for extension type_name
+	246, // [246:246] is the sub-list for extension extendee
+	0,   // [0:246] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -17196,6 +17830,8 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_UnlockPaths)(nil),
 		(*Command_MarkRead)(nil),
 		(*Command_WorkBatch)(nil),
+		(*Command_TriggerAdd)(nil),
+		(*Command_TriggerRemove)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -17237,15 +17873,15 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[53].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[66].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[73].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[76].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[70].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[79].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[110].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[122].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[80].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[81].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[114].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[126].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -17282,14 +17918,16 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_QueueRule)(nil),
 		(*SnapshotRecord_FollowUp)(nil),
 		(*SnapshotRecord_Steered)(nil),
+		(*SnapshotRecord_Trigger)(nil),
+		(*SnapshotRecord_Firing)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
-			NumEnums:      16,
-			NumMessages:   127,
+			NumEnums:      17,
+			NumMessages:   131,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -72,6 +72,8 @@ type board struct {
 	patterns     patternQueues
 	statuses     statusIndex
 	rules        patternMap[*ruleIndex]
+	triggers     triggerIndex
+	firingBytes  int // what the firings count against the memory budget
 	after        afterIndex
 	neededBy     links
 	onceNeededBy links // the same for dependents that are done or cancelled

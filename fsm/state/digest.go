@@ -141,6 +141,11 @@ func (e *encoder) writeEntry(board string, v *boardpb.Entry) {
 	if v.Keep {
 		e.added(20, 1)
 	}
+	if v.Triggered {
+		e.added(21, 1)
+	}
+	e.added(22, uint64(v.Depth))
+	e.textField(23, v.Chain)
 }
 
 func (e *encoder) lease(board string, v *boardpb.Lease) Sum {

@@ -30,6 +30,7 @@
 //	queue.go, readyqueue.go, patternqueue.go        an item's status, and the order of ready items
 //	rules.go, hold.go, rate.go                      queue rules, whether they allow a grant, their rates
 //	after.go, links.go                              items that come after others, who waits for whom, cycles
+//	trigger.go, firing.go, cause.go, withheld.go    triggers, the items that they owe, what led to an item, who sees it
 //	needs.go, delay.go, retention.go                prerequisites, delays, how long done items stay
 //	level.go, lane.go                               feature levels, lanes of idempotency keys
 //	level1backup.go                                 backups for callers that know only feature level 1

@@ -24,6 +24,7 @@ const (
 	followersLeft = boardpb.FollowUp_KIND_FOLLOWERS
 	unlinkLeft    = boardpb.FollowUp_KIND_UNLINK
 	lostLeft      = boardpb.FollowUp_KIND_LOST
+	triggersLeft  = boardpb.FollowUp_KIND_TRIGGERS
 )
 
 // A commit advances many follow-ups by a few items each. They often share those items, which it then stores once.
@@ -238,7 +239,7 @@ func (s *soundness) followUps() {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
 		valid := f.Kind > steeringLeft && f.Kind <= lostLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
-		return s.must(valid || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
+		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})
 	s.must(steeredTable.on(s.b).len() <= maxSteered, "it has too many counts of steering commands")
 }

@@ -45,14 +45,29 @@ func (b *board) inboxPlaces(p *boardpb.Posted) (places []string) {
 		if isInboxName(mention.Name) {
 			places = append(places, placeIn(inboxOrder(mention.Name), m.Sequence))
 		}
-		if mention.Name == boardpb.Human && m.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_PERSON {
-			places = append(places, placeIn(questionOrder, m.Sequence))
-		}
+	}
+	if IsQuestion(p) {
+		places = append(places, placeIn(questionOrder, m.Sequence))
 	}
 	if parent := b.parentOf(m); Reaches(m, parent) && isInboxName(parent.Author.GetId()) {
 		places = append(places, placeIn(inboxOrder(parent.Author.GetId()), m.Sequence))
 	}
 	return places
+}
+
+// IsQuestion tells whether a message asks a person.
+func IsQuestion(p *boardpb.Posted) bool {
+	return p.Message.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_PERSON &&
+		slices.ContainsFunc(p.Sidecar.GetMentions(), func(m *boardpb.Mention) bool { return m.Name == boardpb.Human })
+}
+
+// OpenQuestions is Board.Questions from a message on. What this Txn staged does not show.
+func (x *Txn) OpenQuestions(from uint64, each func(*boardpb.Posted) bool) {
+	ascendNumbers(&x.b.said, questionOrder, from, func(n uint64) bool {
+		takenBack := false
+		ascendNumbers(&x.b.said, supersedeOrder(n), 0, func(uint64) bool { takenBack = true; return false })
+		return takenBack || each(x.b.message(n))
+	})
 }
 
 func (b *board) parentOf(m *boardpb.Message) *boardpb.Message {

@@ -67,7 +67,9 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 }
 
 // isLevel4Field lists those that feature level 3 does not have.
-func isLevel4Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel4Field) }
+func isLevel4Field(d protoreflect.FieldDescriptor) bool {
+	return isAddedField(d, firstLevel4Field) || d.Name() == "under_item" // its number is below those of the operations
+}
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
@@ -107,6 +109,7 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 // constant: the same for feature level 4.
 var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Lease":          48,
+	"Command":        190,
 	"Removed":        3,
 	"RemovedGroup":   5,
 	"SnapshotRecord": 75,
@@ -115,6 +118,7 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Retried":        6,
 	"MarkRead":       3,
 	"Selection":      7,
+	"Entry":          21,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -76,6 +76,12 @@ const (
 	SteerStepBytes   = 256 << 10     // of the values that one step of an edit stores
 	ExpiredPerStep   = 64            // done items that keep_done removes in one commit
 
+	MaxTriggers         = 256 // of a board
+	DefaultTriggerDepth = 8   // triggers in a row, past which an item is posted as parked
+	MaxTriggerDepth     = 1000
+	MaxChainBytes       = 200 // of their names, in the input of an item
+	triggeredNameBytes  = 32  // that a trigger's prefix leaves for the number of an item
+
 	MaxLockPaths     = 256      // of one request
 	MaxLockPathBytes = 1024     // of one path
 	MaxLockWaitBytes = 32 << 10 // of all paths of a request that may wait

@@ -179,7 +179,7 @@ func (b *Board) EntryByRef(text string) *boardpb.Entry {
 		return nil
 	}
 	if k, _ := entryTable.in(b.published).get(ref.Key, b.at); k.Retains(ref.Number) {
-		return k.Version(ref.Number)
+		return b.reader.Shown(k.Version(ref.Number))
 	}
 	return b.sparedVersion(ref.Key, ref.Number)
 }

@@ -367,6 +367,9 @@ func (b *Board) CountReplies(to uint64) (n uint64) {
 	return n
 }
 
+// Messages calls each for the messages of all desks, the oldest first.
+func (b *Board) Messages(each func(*boardpb.Posted) bool) { messageTable.all(b.published, each) }
+
 // SupersededBy is the first message that took back what one said, or 0.
 func (b *Board) SupersededBy(sequence uint64) (by uint64) {
 	b.Superseding(sequence, func(p *boardpb.Posted) bool {

@@ -121,6 +121,10 @@ func (r *reader) entry(e *boardpb.Entry) {
 	e.Source, e.Generation, e.Late, e.ForClaim, e.Cites = r.str(), r.u64(), r.flag(), r.ref(), r.strs()
 	e.Summary, e.First, e.Execution = r.str(), r.flag(), r.str()
 	e.Appended, e.Keep = r.added(19) != 0, r.added(20) != 0
+	e.Triggered, e.Depth, e.Chain = r.added(21) != 0, uint32(r.added(22)), ""
+	if r.has(23) {
+		e.Chain = r.str()
+	}
 }
 
 func (r *reader) lease(l *boardpb.Lease) {

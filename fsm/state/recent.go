@@ -31,6 +31,15 @@ func (c *Current) Load() *boardpb.Entry {
 	return c.Entry
 }
 
+// Peek is Load for a walk that uses one message again and again.
+func (c *Current) Peek(e *boardpb.Entry) *boardpb.Entry {
+	if c.Entry != nil {
+		return c.Entry
+	}
+	c.stored.readEntry(e)
+	return e
+}
+
 // Ref names the item without loading it.
 func (c *Current) Ref() Ref {
 	if c.Entry == nil {
@@ -249,6 +258,7 @@ func (b *Board) NewestFirstLazily(each func(Current) bool) {
 		if len(same) > 0 && same[0].stored.Rev != c.stored.Rev {
 			going = flush()
 		}
+		c.stored = b.withhold(c.stored)
 		same = append(same, c)
 		return going
 	})

@@ -16,6 +16,8 @@ func (b *board) recount() {
 	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
 	b.onceNeededBy = links{}
 	b.indexRules()
+	b.indexTriggers()
+	b.countFirings()
 	b.expiring, b.statuses = nil, statusIndex{}
 	if len(b.schema.retaining) > 0 {
 		b.expiring = make([]expiringItems, len(b.schema.spaces))

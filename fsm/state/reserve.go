@@ -84,13 +84,3 @@ func (s *State) restoreFits(b *board) error {
 func (s *State) PreparedRestoreFits(name string) error {
 	return s.restoreFits(s.preparation.scratch.boards[name])
 }
-
-// HoldsItem tells whether a loop held a posted item before this Txn.
-func (x *Txn) HoldsItem(loop string) (holds bool) {
-	var peek leasePeek
-	x.b.holdings.Ascend(holding{loop: loop}, func(h holding) bool {
-		holds = h.loop == loop && !IsLock(h.key) && peek.of(x.b.packedLease(h.key)).Posted
-		return h.loop == loop && !holds
-	})
-	return holds
-}

@@ -226,7 +226,7 @@ func (x *Txn) Spared(key string, each func(*boardpb.Entry) bool) {
 // older than the key's history. each must not change them.
 func (b *Board) Spared(key string, below uint64, each func(*boardpb.Entry) bool) {
 	sparedTable.in(b.published).descend(sparedKey(key, below-1), b.at, func(_ string, e *boardpb.Entry) bool {
-		return e.Key == key && (!b.showsSpared(e) || each(e))
+		return e.Key == key && (!b.showsSpared(e) || each(b.reader.Shown(e)))
 	})
 }
 
@@ -247,7 +247,7 @@ func (b *Board) showsSpared(e *boardpb.Entry) bool {
 
 func (b *Board) sparedVersion(key string, version uint64) *boardpb.Entry {
 	e, _ := sparedTable.in(b.published).get(sparedKey(key, version), b.at)
-	return e
+	return b.reader.Shown(e)
 }
 
 // spared carries the versions that the items of the fork name.

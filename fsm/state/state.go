@@ -28,6 +28,7 @@ type State struct {
 	meter         *meter
 	budget        budget.Entry
 	unsettled     map[string]bool // the boards that have follow-ups
+	owing         map[string]bool // the boards whose triggers have items to post
 	preparation   *preparation    // of the job
 	forkSource    *published      // what the job forks
 	isScratch     bool
@@ -73,6 +74,7 @@ func newState(g *garbage, m *meter) *State {
 		delays:      newSchedule(),
 		usedUpRates: newSchedule(),
 		unsettled:   map[string]bool{},
+		owing:       map[string]bool{},
 		touched:     map[string]*board{},
 		shown:       btree.NewMap[string, *published](8),
 	}
@@ -225,6 +227,7 @@ func (s *State) DropBoard(name string) {
 	delete(s.boards, name)
 	delete(s.touched, name)
 	delete(s.unsettled, name)
+	delete(s.owing, name)
 	s.shown.Delete(name)
 }
 
@@ -232,6 +235,7 @@ func (s *State) touch(b *board) {
 	s.touched[b.name] = b
 	s.followRetention(b)
 	s.noteFollowUps(b)
+	s.noteOwedItems(b)
 	s.reprice(b)
 	if !b.isStale {
 		b.isStale = true

@@ -37,4 +37,6 @@ var tables, tableByArm = listTables(
 	plain(ruleTable, "queue_rule", nil, (*encoder).rule, descriptor{commit: (*Txn).commitRules, load: loadRule, fork: (*forking).rules}),
 	plain(followUpTable, "follow_up", idOfFollowUp, (*encoder).followUp, descriptor{}), // a fork counts its items anew
 	plain(steeredTable, "steered", (*boardpb.Steered).GetId, (*encoder).steered, descriptor{}),
+	plain(triggerTable, "trigger", (*boardpb.Trigger).GetName, (*encoder).trigger, descriptor{commit: (*Txn).commitTriggers, fork: (*forking).triggers}),
+	plain(firingTable, "firing", keyOfFiring, (*encoder).firing, descriptor{commit: (*Txn).commitFirings, fork: (*forking).firings}),
 )

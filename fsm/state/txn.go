@@ -25,6 +25,7 @@ type Txn struct {
 	changed tableSet                        // those that hold something
 	answers []answered
 	events  []*boardpb.Event
+	matched int // so many of them have been compared with the triggers
 
 	unpacked   unpackedLeases
 	shortPast  [2]*packed // room for storeLease
@@ -137,7 +138,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 // Discard forgets everything staged. The Txn may go on.
 func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
-	x.changed, x.relinked = 0, 0
+	x.changed, x.relinked, x.matched = 0, 0, 0
 	x.discardRules()
 	x.discardGroups()
 	x.newLinks.reset()

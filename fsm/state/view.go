@@ -68,6 +68,7 @@ func (s *State) Publish(last *View) *View {
 	if len(s.unsettled) > 0 {
 		v.overdue, v.pending, v.unsettled = v.overdue || len(s.UnsettledBoards()) > 0, true, true
 	}
+	v.pending = v.pending || len(s.owing) > 0 // ticks look for room
 	if j := s.Job(); j != nil {
 		v.overdue, v.forkSource = true, s.forkSource
 		if p := s.preparation; p != nil && p.result != nil {
@@ -181,6 +182,7 @@ type Board struct {
 	scope     *executionScope // set together with execution
 	rests     *ancestry       // nil until a mark is asked for
 	meter     *meter          // set for the source of a fork
+	reader    *KeyScope       // see For
 
 	ruleStates *[]RuleState // nil until they are asked for
 }
@@ -205,7 +207,7 @@ func (b *Board) Key(key string) *Key {
 	if b.past != nil {
 		k = b.past.key(k)
 	}
-	return b.within(k)
+	return b.withholdKey(b.within(k))
 }
 
 // EntryAt returns one version of a key, from its history or spared, or nil.
@@ -221,9 +223,9 @@ func (b *Board) EntryAt(key string, version uint64) *boardpb.Entry {
 
 // Keys calls each for the keys from `from` on, in order, tombstones included.
 func (b *Board) Keys(from string, each func(key string, k *Key) bool) {
-	if given := each; b.execution != "" {
+	if given := each; b.execution != "" || b.reader != nil {
 		each = func(key string, k *Key) bool {
-			k = b.within(k)
+			k = b.withholdKey(b.within(k))
 			return k == nil || given(key, k)
 		}
 	}

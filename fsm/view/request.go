@@ -30,6 +30,7 @@ type Request struct {
 	Pinned      []string // patterns whose items come first
 	LimitTokens uint32   // 0: DefaultTokens
 	Nonce       string   // in the tags of the fence, so that no text can know them
+	Ranker      Ranker   // orders what is not pinned; nil: the newest come first
 }
 
 // plan is a request that was checked.
@@ -39,6 +40,7 @@ type plan struct {
 	viewer    uint32 // the same, as its items are numbered
 	mine      bool   // the viewer's items are shown too
 	nonce     string
+	ranker    Ranker
 	pins      []matcher
 	subscribe []matcher
 	places    []place // by the namespace's number
@@ -156,7 +158,7 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 	if r := checkNonce(q.Nonce); r != nil {
 		return nil, r
 	}
-	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), mine: q.Mine, nonce: q.Nonce}
+	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), mine: q.Mine, nonce: q.Nonce, ranker: q.Ranker}
 	var refused *boardpb.Result
 	if p.subscribe, refused = matchers(b, "subscribe", q.Subscribe, q.Everything); refused != nil {
 		return nil, refused

@@ -37,7 +37,8 @@ func Render(b *state.Board, q Request) (*View, *boardpb.Result) {
 	}
 	s := p.fill(c, p.chars-p.frame(b), p.chars)
 	if s.dropped() > 0 { // the footer takes room too: as much as it could, and not more
-		s = p.fill(c, p.chars-p.frame(b)-len(footer(c.rest.count+c.pinned(), c.pinned(), 0, 0))-1, p.chars)
+		longest, _ := p.footer(c.rest.count+c.pinned(), c.pinned(), 0, 0)
+		s = p.fill(c, p.chars-p.frame(b)-len(longest)-1, p.chars)
 	}
 	if s.room < 0 { // not even the fence and the footer fit; a bare count has no agent's words to fence
 		return &View{Text: fmt.Sprintf("(%d not shown)", s.dropped()), NotShown: s.dropped(), MissingPins: s.missingPins}, nil
@@ -124,44 +125,55 @@ func (c *found) pinned() (n int) {
 // looked at, so that the footer's count is exact; only those that may be shown are kept.
 func (p *plan) candidates(b *state.Board) *found {
 	c := &found{pins: make([]bucket, len(p.pins))}
-	most, place := p.chars/shortestLine+1, 0
-	marked := b.Invalidations() > 0
-	each := func(cur state.Current) bool {
-		if marked && b.Invalidation(cur.Ref().String()) != nil {
+	most, place := p.mostLines(), 0
+	p.walk(b, func(cur *state.Current, pin int) bool {
+		if place++; pin >= 0 {
+			c.pins[pin].add(b, cur, place, most)
+		} else {
+			c.rest.add(b, cur, place, most)
+		}
+		return true
+	})
+	if p.ranker != nil {
+		p.rank(b, c)
+	}
+	return c
+}
+
+func (p *plan) mostLines() int { return p.chars/shortestLine + 1 }
+
+// walk visits the items that the request matches, the newest first, each with its first pin or -1.
+func (p *plan) walk(b *state.Board, visit func(cur *state.Current, pin int) bool) {
+	marked, cur := b.Invalidations() > 0, new(state.Current)
+	each := func(next state.Current) bool {
+		if *cur = next; marked && b.Invalidation(cur.Ref().String()) != nil {
 			return true // hidden, and no lack: whoever looks for it finds it by its key (SPEC F-18)
 		}
-		place++
 		if cur.Space >= 0 {
 			switch p.places[cur.Space] {
 			case placeNowhere:
 				return true
 			case placeRest:
-				c.rest.add(b, &cur, place, most)
-				return true
+				return visit(cur, -1)
 			}
 		}
 		for i := range p.pins {
-			if p.pins[i].match(&cur) {
-				c.pins[i].add(b, &cur, place, most)
-				return true
+			if p.pins[i].match(cur) {
+				return visit(cur, i)
 			}
 		}
 		for i := range p.subscribe {
-			if p.subscribe[i].match(&cur) {
-				c.rest.add(b, &cur, place, most)
-				return true
+			if p.subscribe[i].match(cur) {
+				return visit(cur, -1)
 			}
 		}
 		return true
 	}
 	if b.Past() {
-		for _, cur := range p.past(b) {
-			each(cur)
-		}
-		return c
+		slices.Values(p.past(b))(each)
+		return
 	}
 	b.NewestFirstLazily(func(cur state.Current) bool { return cur.Author == p.viewer && !p.mine || each(cur) })
-	return c
 }
 
 // past is what the keys of the request held at an earlier rev, the newest first. The order
@@ -286,9 +298,10 @@ func (p *plan) write(b *state.Board, s *selection) *View {
 	}
 	v := &View{Shown: s.shown, NotShown: s.dropped(), MissingPins: s.missingPins}
 	if s.dropped() > 0 && !planted.Bug("M30") { // the bug: cut without a word
-		out.WriteString(footer(s.dropped(), s.missingPins, s.oldest.WallMs, s.newest.WallMs) + "\n")
+		text, advice := p.footer(s.dropped(), s.missingPins, s.oldest.WallMs, s.newest.WallMs)
+		out.WriteString(text + "\n")
 		v.AdviceTo = out.Len() - len(")\n")
-		v.AdviceFrom = v.AdviceTo - len(footerAdvice)
+		v.AdviceFrom = v.AdviceTo - len(advice)
 	}
 	out.WriteString(tag("/", p.nonce))
 	v.Text = out.String()

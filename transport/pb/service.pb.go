@@ -243,11 +243,12 @@ func (x *ApplyRequest) GetCommand() *pb.Command {
 }
 
 type ApplyResponse struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Result          *pb.Result             `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	Leader          *Leader                `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	NodeId          string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	ElectionDelayMs int64                  `protobuf:"varint,4,opt,name=election_delay_ms,json=electionDelayMs,proto3" json:"election_delay_ms,omitempty"` // if unavailable: how much longer the distance between the voters makes an election
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Result *pb.Result             `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
+	Leader *Leader                `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	NodeId string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// With unavailable, from a node that reaches a majority: how much longer the distance between the voters makes an election.
+	ElectionDelayMs int64 `protobuf:"varint,4,opt,name=election_delay_ms,json=electionDelayMs,proto3" json:"election_delay_ms,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -370,6 +371,8 @@ type ReadRequest struct {
 	//	*ReadRequest_News
 	//	*ReadRequest_Locks
 	//	*ReadRequest_Who
+	//	*ReadRequest_Find
+	//	*ReadRequest_Triggers
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -900,6 +903,24 @@ func (x *ReadRequest) GetWho() *WhoQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetFind() *FindQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Find); ok {
+			return x.Find
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetTriggers() *TriggersQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Triggers); ok {
+			return x.Triggers
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1096,6 +1117,14 @@ type ReadRequest_Who struct {
 	Who *WhoQuery `protobuf:"bytes,123,opt,name=who,proto3,oneof"`
 }
 
+type ReadRequest_Find struct {
+	Find *FindQuery `protobuf:"bytes,130,opt,name=find,proto3,oneof"`
+}
+
+type ReadRequest_Triggers struct {
+	Triggers *TriggersQuery `protobuf:"bytes,131,opt,name=triggers,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1191,6 +1220,10 @@ func (*ReadRequest_News) isReadRequest_Query() {}
 func (*ReadRequest_Locks) isReadRequest_Query() {}
 
 func (*ReadRequest_Who) isReadRequest_Query() {}
+
+func (*ReadRequest_Find) isReadRequest_Query() {}
+
+func (*ReadRequest_Triggers) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2478,7 +2511,7 @@ type SearchRow struct {
 	Input         *Preview               `protobuf:"bytes,8,opt,name=input,proto3" json:"input,omitempty"`      // of an item
 	Result        *Preview               `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`    // of a done item
 	Error         *Preview               `protobuf:"bytes,10,opt,name=error,proto3" json:"error,omitempty"`     // why the last attempt at an unfinished item failed, or why it was cancelled
-	Value         *Preview               `protobuf:"bytes,11,opt,name=value,proto3" json:"value,omitempty"`     // of a key that is no item
+	Value         *Preview               `protobuf:"bytes,11,opt,name=value,proto3" json:"value,omitempty"`     // of a key that is no item: the newest version that has the text, or else the newest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3759,6 +3792,7 @@ type ViewQuery struct {
 	LimitTokens   uint32                 `protobuf:"varint,3,opt,name=limit_tokens,json=limitTokens,proto3" json:"limit_tokens,omitempty"` // 0: 2,000; a token is four characters
 	Nonce         string                 `protobuf:"bytes,4,opt,name=nonce,proto3" json:"nonce,omitempty"`                                 // in the tags of the fence: 8 to 64 of A-Z a-z 0-9 _ -
 	Mine          bool                   `protobuf:"varint,5,opt,name=mine,proto3" json:"mine,omitempty"`                                  // also show what the caller wrote
+	About         string                 `protobuf:"bytes,6,opt,name=about,proto3" json:"about,omitempty"`                                 // after the pins, show what matches these words, the best first; as FindQuery.text
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3826,6 +3860,13 @@ func (x *ViewQuery) GetMine() bool {
 		return x.Mine
 	}
 	return false
+}
+
+func (x *ViewQuery) GetAbout() string {
+	if x != nil {
+		return x.About
+	}
+	return ""
 }
 
 type TraceQuery struct {
@@ -4658,6 +4699,8 @@ type ReadResponse struct {
 	//	*ReadResponse_News
 	//	*ReadResponse_Locks
 	//	*ReadResponse_Who
+	//	*ReadResponse_Find
+	//	*ReadResponse_Triggers
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5195,6 +5238,24 @@ func (x *ReadResponse) GetWho() *WhoAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetFind() *FindAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Find); ok {
+			return x.Find
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetTriggers() *TriggersAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Triggers); ok {
+			return x.Triggers
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5391,6 +5452,14 @@ type ReadResponse_Who struct {
 	Who *WhoAnswer `protobuf:"bytes,123,opt,name=who,proto3,oneof"`
 }
 
+type ReadResponse_Find struct {
+	Find *FindAnswer `protobuf:"bytes,130,opt,name=find,proto3,oneof"`
+}
+
+type ReadResponse_Triggers struct {
+	Triggers *TriggersAnswer `protobuf:"bytes,131,opt,name=triggers,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -5486,6 +5555,10 @@ func (*ReadResponse_News) isReadResponse_Answer() {}
 func (*ReadResponse_Locks) isReadResponse_Answer() {}
 
 func (*ReadResponse_Who) isReadResponse_Answer() {}
+
+func (*ReadResponse_Find) isReadResponse_Answer() {}
+
+func (*ReadResponse_Triggers) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12480,7 +12553,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -12492,7 +12565,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x90\x16\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xfc\x16\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -12555,7 +12628,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05inbox\x18x \x01(\v2\x18.raftboard.v1.InboxQueryH\x00R\x05inbox\x12-\n" +
 	"\x04news\x18y \x01(\v2\x17.raftboard.v1.NewsQueryH\x00R\x04news\x120\n" +
 	"\x05locks\x18z \x01(\v2\x18.raftboard.v1.LocksQueryH\x00R\x05locks\x12*\n" +
-	"\x03who\x18{ \x01(\v2\x16.raftboard.v1.WhoQueryH\x00R\x03whoB\a\n" +
+	"\x03who\x18{ \x01(\v2\x16.raftboard.v1.WhoQueryH\x00R\x03who\x12.\n" +
+	"\x04find\x18\x82\x01 \x01(\v2\x17.raftboard.v1.FindQueryH\x00R\x04find\x12:\n" +
+	"\btriggers\x18\x83\x01 \x01(\v2\x1b.raftboard.v1.TriggersQueryH\x00R\btriggersB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -12760,13 +12835,14 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"StatsQuery\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\bR\x04room\"\r\n" +
-	"\vBoardsQuery\"\x8e\x01\n" +
+	"\vBoardsQuery\"\xa4\x01\n" +
 	"\tViewQuery\x12\x1c\n" +
 	"\tsubscribe\x18\x01 \x03(\tR\tsubscribe\x12\x16\n" +
 	"\x06pinned\x18\x02 \x03(\tR\x06pinned\x12!\n" +
 	"\flimit_tokens\x18\x03 \x01(\rR\vlimitTokens\x12\x14\n" +
 	"\x05nonce\x18\x04 \x01(\tR\x05nonce\x12\x12\n" +
-	"\x04mine\x18\x05 \x01(\bR\x04mine\"J\n" +
+	"\x04mine\x18\x05 \x01(\bR\x04mine\x12\x14\n" +
+	"\x05about\x18\x06 \x01(\tR\x05about\"J\n" +
 	"\n" +
 	"TraceQuery\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x14\n" +
@@ -12822,7 +12898,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x83\x17\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xf1\x17\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -12885,7 +12961,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05inbox\x18x \x01(\v2\x19.raftboard.v1.InboxAnswerH\x00R\x05inbox\x12.\n" +
 	"\x04news\x18y \x01(\v2\x18.raftboard.v1.NewsAnswerH\x00R\x04news\x121\n" +
 	"\x05locks\x18z \x01(\v2\x19.raftboard.v1.LocksAnswerH\x00R\x05locks\x12+\n" +
-	"\x03who\x18{ \x01(\v2\x17.raftboard.v1.WhoAnswerH\x00R\x03whoB\b\n" +
+	"\x03who\x18{ \x01(\v2\x17.raftboard.v1.WhoAnswerH\x00R\x03who\x12/\n" +
+	"\x04find\x18\x82\x01 \x01(\v2\x18.raftboard.v1.FindAnswerH\x00R\x04find\x12;\n" +
+	"\btriggers\x18\x83\x01 \x01(\v2\x1c.raftboard.v1.TriggersAnswerH\x00R\btriggersB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -13707,50 +13785,54 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*NewsQuery)(nil),          // 167: raftboard.v1.NewsQuery
 	(*LocksQuery)(nil),         // 168: raftboard.v1.LocksQuery
 	(*WhoQuery)(nil),           // 169: raftboard.v1.WhoQuery
-	(pb.LeaseState)(0),         // 170: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 171: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 172: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 173: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 174: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),         // 175: raftboard.board.v1.ItemStatus
-	(*pb.Execution)(nil),       // 176: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 177: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 178: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 179: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 180: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 181: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 182: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 183: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 184: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 185: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 186: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 187: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),        // 188: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),         // 189: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),        // 190: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),          // 191: raftboard.v1.WhoAnswer
-	(*pb.Entry)(nil),           // 192: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 193: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 194: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 195: raftboard.board.v1.Mark
-	(*pb.Event)(nil),           // 196: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 197: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 198: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 199: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 200: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 201: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 202: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 203: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 204: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 205: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 206: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 207: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 208: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 209: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 210: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 211: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 212: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 213: raftboard.board.v1.Actor
+	(*FindQuery)(nil),          // 170: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),      // 171: raftboard.v1.TriggersQuery
+	(pb.LeaseState)(0),         // 172: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 173: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 174: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 175: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 176: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),         // 177: raftboard.board.v1.ItemStatus
+	(*pb.Execution)(nil),       // 178: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 179: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 180: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 181: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 182: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 183: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 184: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 185: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 186: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 187: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 188: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 189: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),        // 190: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),         // 191: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),        // 192: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),          // 193: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),         // 194: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),     // 195: raftboard.v1.TriggersAnswer
+	(*pb.Entry)(nil),           // 196: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 197: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 198: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 199: raftboard.board.v1.Mark
+	(*pb.Event)(nil),           // 200: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 201: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 202: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 203: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 204: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 205: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 206: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 207: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 208: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 209: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 210: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 211: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 212: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 213: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 214: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 215: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 216: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 217: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	153, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -13805,244 +13887,248 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	167, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
 	168, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
 	169, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	170, // 52: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	171, // 53: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	15,  // 54: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	172, // 55: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	173, // 56: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	174, // 57: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	26,  // 58: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	65,  // 59: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	27,  // 60: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	27,  // 61: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	27,  // 62: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	27,  // 63: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	29,  // 64: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	31,  // 65: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	32,  // 66: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	175, // 67: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	173, // 68: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	34,  // 69: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	27,  // 70: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	36,  // 71: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	38,  // 72: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	176, // 73: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	154, // 74: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 75: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	174, // 76: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	59,  // 77: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	60,  // 78: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	62,  // 79: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	63,  // 80: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	64,  // 81: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	70,  // 82: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	71,  // 83: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	72,  // 84: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	78,  // 85: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	93,  // 86: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	80,  // 87: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	82,  // 88: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	81,  // 89: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	89,  // 90: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	90,  // 91: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	77,  // 92: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	66,  // 93: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	67,  // 94: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	25,  // 95: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	84,  // 96: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	87,  // 97: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	85,  // 98: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	86,  // 99: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	88,  // 100: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	56,  // 101: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	177, // 102: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	178, // 103: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	179, // 104: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	180, // 105: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	181, // 106: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	182, // 107: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	183, // 108: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	184, // 109: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	185, // 110: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	186, // 111: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	40,  // 112: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	187, // 113: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 114: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 115: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	28,  // 116: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	30,  // 117: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	33,  // 118: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	35,  // 119: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	37,  // 120: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	188, // 121: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	189, // 122: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	190, // 123: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	191, // 124: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	192, // 125: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	193, // 126: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	194, // 127: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	195, // 128: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	192, // 129: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	195, // 130: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	61,  // 131: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	192, // 132: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	193, // 133: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	195, // 134: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	65,  // 135: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	193, // 136: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	175, // 137: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	173, // 138: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	193, // 139: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 140: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	69,  // 141: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	68,  // 142: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	175, // 143: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	196, // 144: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	197, // 145: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	173, // 146: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	198, // 147: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	73,  // 148: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	199, // 149: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	173, // 150: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	196, // 151: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	200, // 152: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	75,  // 153: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	74,  // 154: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	201, // 155: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	194, // 156: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	202, // 157: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 158: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	192, // 159: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	192, // 160: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	76,  // 161: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	79,  // 162: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	203, // 163: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	195, // 164: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	192, // 165: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	195, // 166: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	83,  // 167: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	92,  // 168: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	192, // 169: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	204, // 170: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	205, // 171: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	206, // 172: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	207, // 173: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	84,  // 174: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	208, // 175: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	92,  // 176: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	91,  // 177: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	201, // 178: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	209, // 179: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	210, // 180: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	193, // 181: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 182: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 183: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	95,  // 184: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	94,  // 185: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 186: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	58,  // 187: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	97,  // 188: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	96,  // 189: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 190: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	171, // 191: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	102, // 192: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	192, // 193: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	103, // 194: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	104, // 195: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	106, // 196: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	154, // 197: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	98,  // 198: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	99,  // 199: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	105, // 200: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	196, // 201: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	192, // 202: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	109, // 203: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	110, // 204: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	111, // 205: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	211, // 206: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	203, // 207: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 208: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 209: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	79,  // 210: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	114, // 211: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	117, // 212: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	116, // 213: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	115, // 214: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 215: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 216: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 217: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	212, // 218: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	213, // 219: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	212, // 220: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 221: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	212, // 222: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 223: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	212, // 224: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	136, // 225: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	212, // 226: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	212, // 227: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 228: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	212, // 229: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	153, // 230: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	143, // 231: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	154, // 232: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 233: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	144, // 234: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	154, // 235: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 236: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 237: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 238: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 239: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 240: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 241: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 242: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 243: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	118, // 244: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	120, // 245: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	122, // 246: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	124, // 247: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	126, // 248: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	128, // 249: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	130, // 250: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	132, // 251: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	134, // 252: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	137, // 253: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	139, // 254: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	141, // 255: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	143, // 256: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	145, // 257: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	147, // 258: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	151, // 259: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	149, // 260: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 261: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 262: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 263: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 264: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 265: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 266: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 267: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	119, // 268: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	121, // 269: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	123, // 270: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	125, // 271: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	127, // 272: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	129, // 273: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	131, // 274: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	133, // 275: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	135, // 276: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	138, // 277: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	140, // 278: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	142, // 279: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	144, // 280: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	146, // 281: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	148, // 282: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	152, // 283: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	150, // 284: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	261, // [261:285] is the sub-list for method output_type
-	237, // [237:261] is the sub-list for method input_type
-	237, // [237:237] is the sub-list for extension type_name
-	237, // [237:237] is the sub-list for extension extendee
-	0,   // [0:237] is the sub-list for field type_name
+	170, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	171, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	172, // 54: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	173, // 55: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	15,  // 56: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	174, // 57: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	175, // 58: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	176, // 59: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	26,  // 60: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	65,  // 61: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	27,  // 62: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	27,  // 63: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	27,  // 64: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	27,  // 65: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	29,  // 66: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	31,  // 67: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	32,  // 68: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	177, // 69: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	175, // 70: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	34,  // 71: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	27,  // 72: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	36,  // 73: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	38,  // 74: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	178, // 75: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	154, // 76: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 77: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	176, // 78: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	59,  // 79: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	60,  // 80: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	62,  // 81: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	63,  // 82: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	64,  // 83: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	70,  // 84: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	71,  // 85: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	72,  // 86: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	78,  // 87: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	93,  // 88: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	80,  // 89: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	82,  // 90: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	81,  // 91: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	89,  // 92: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	90,  // 93: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	77,  // 94: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	66,  // 95: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	67,  // 96: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	25,  // 97: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	84,  // 98: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	87,  // 99: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	85,  // 100: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	86,  // 101: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	88,  // 102: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	56,  // 103: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	179, // 104: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	180, // 105: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	181, // 106: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	182, // 107: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	183, // 108: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	184, // 109: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	185, // 110: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	186, // 111: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	187, // 112: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	188, // 113: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	40,  // 114: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	189, // 115: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 116: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 117: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	28,  // 118: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	30,  // 119: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	33,  // 120: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	35,  // 121: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	37,  // 122: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	190, // 123: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	191, // 124: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	192, // 125: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	193, // 126: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	194, // 127: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	195, // 128: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	196, // 129: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	197, // 130: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	198, // 131: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	199, // 132: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	196, // 133: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	199, // 134: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	61,  // 135: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	196, // 136: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	197, // 137: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	199, // 138: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	65,  // 139: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	197, // 140: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	177, // 141: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	175, // 142: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	197, // 143: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 144: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	69,  // 145: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	68,  // 146: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	177, // 147: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	200, // 148: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	201, // 149: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	175, // 150: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	202, // 151: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	73,  // 152: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	203, // 153: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	175, // 154: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	200, // 155: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	204, // 156: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	75,  // 157: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	74,  // 158: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	205, // 159: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	198, // 160: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	206, // 161: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 162: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	196, // 163: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	196, // 164: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	76,  // 165: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	79,  // 166: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	207, // 167: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	199, // 168: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	196, // 169: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	199, // 170: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	83,  // 171: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	92,  // 172: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	196, // 173: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	208, // 174: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	209, // 175: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	210, // 176: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	211, // 177: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	84,  // 178: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	212, // 179: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	92,  // 180: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	91,  // 181: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	205, // 182: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	213, // 183: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	214, // 184: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	197, // 185: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 186: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 187: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	95,  // 188: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	94,  // 189: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 190: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	58,  // 191: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	97,  // 192: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	96,  // 193: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 194: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	173, // 195: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	102, // 196: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	196, // 197: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	103, // 198: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	104, // 199: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	106, // 200: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	154, // 201: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	98,  // 202: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	99,  // 203: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	105, // 204: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	200, // 205: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	196, // 206: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	109, // 207: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	110, // 208: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	111, // 209: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	215, // 210: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	207, // 211: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 212: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 213: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	79,  // 214: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	114, // 215: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	117, // 216: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	116, // 217: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	115, // 218: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 219: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 220: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 221: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	216, // 222: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	217, // 223: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	216, // 224: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 225: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	216, // 226: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 227: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	216, // 228: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	136, // 229: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	216, // 230: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	216, // 231: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 232: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	216, // 233: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	153, // 234: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	143, // 235: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	154, // 236: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 237: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	144, // 238: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	154, // 239: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 240: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 241: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 242: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 243: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 244: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 245: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 246: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 247: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	118, // 248: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	120, // 249: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	122, // 250: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	124, // 251: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	126, // 252: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	128, // 253: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	130, // 254: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	132, // 255: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	134, // 256: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	137, // 257: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	139, // 258: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	141, // 259: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	143, // 260: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	145, // 261: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	147, // 262: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	151, // 263: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	149, // 264: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 265: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 266: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 267: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 268: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 269: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 270: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 271: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	119, // 272: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	121, // 273: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	123, // 274: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	125, // 275: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	127, // 276: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	129, // 277: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	131, // 278: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	133, // 279: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	135, // 280: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	138, // 281: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	140, // 282: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	142, // 283: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	144, // 284: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	146, // 285: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	148, // 286: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	152, // 287: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	150, // 288: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	265, // [265:289] is the sub-list for method output_type
+	241, // [241:265] is the sub-list for method input_type
+	241, // [241:241] is the sub-list for extension type_name
+	241, // [241:241] is the sub-list for extension extendee
+	0,   // [0:241] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -14053,6 +14139,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_transcript_proto_init()
 	file_transport_pb_files_proto_init()
 	file_transport_pb_team_proto_init()
+	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_service_proto_msgTypes[3].OneofWrappers = []any{
 		(*ReadRequest_Get)(nil),
 		(*ReadRequest_History)(nil),
@@ -14102,6 +14189,8 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_News)(nil),
 		(*ReadRequest_Locks)(nil),
 		(*ReadRequest_Who)(nil),
+		(*ReadRequest_Find)(nil),
+		(*ReadRequest_Triggers)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[56].OneofWrappers = []any{
@@ -14153,6 +14242,8 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_News)(nil),
 		(*ReadResponse_Locks)(nil),
 		(*ReadResponse_Who)(nil),
+		(*ReadResponse_Find)(nil),
+		(*ReadResponse_Triggers)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[92].OneofWrappers = []any{

@@ -56,6 +56,7 @@ func components(named shapes) object {
 		headerIdempotencyKey: "Up to 64 bytes that identify this write. For one hour, a repeat gets the first answer and changes nothing.",
 		headerIncarnation:    "Refuse with 410 unless the board still has this incarnation.",
 		headerCallID:         "Up to 128 bytes that appear as call_id in the events of this request.",
+		headerItem:           "The key of the item whose work this is. Send it if the grant had a depth, so that a circle of triggers ends.",
 		headerLeanGrants:     "With true, a large grant has value_is_input instead of a value that repeats its input, and the answer begins with renew.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
 	} {
@@ -112,7 +113,7 @@ func (r *route) parameters() []object {
 		list = append(list, reference("parameters", "board"), reference("parameters", headerIncarnation), reference("parameters", headerAgent))
 	}
 	if r.method != http.MethodGet {
-		list = append(list, reference("parameters", headerIdempotencyKey), reference("parameters", headerCallID))
+		list = append(list, reference("parameters", headerIdempotencyKey), reference("parameters", headerCallID), reference("parameters", headerItem))
 	}
 	if strings.Contains(r.answer, "Grant") || strings.Contains(r.answer, "NextClaim") {
 		list = append(list, reference("parameters", headerLeanGrants))

@@ -35,7 +35,8 @@ func overviewRoutes() group {
 }
 
 type getViewInput struct {
-	Patterns    []string `query:"pattern" required:"true" doc:"The keys to show. Only an operator may ask for ** alone."`
+	Patterns    []string `query:"pattern" doc:"The keys to show; required without about. Only an operator may ask for ** alone."`
+	About       string   `query:"about" doc:"After the pins, show only what matches these words, the best first."`
 	Pins        []string `query:"pin" doc:"Patterns whose entries come first."`
 	Mine        bool     `query:"mine" doc:"Also show what you wrote."`
 	LimitTokens uint32   `query:"limit_tokens" doc:"The budget, at four characters a token. The default is 2,000."`
@@ -45,7 +46,10 @@ type getViewInput struct {
 }
 
 func getView(q *request, in *getViewInput) (jsonform.Object, error) {
-	query := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pins, LimitTokens: in.LimitTokens, Nonce: in.Nonce, Mine: in.Mine}
+	if len(in.Patterns) == 0 && in.About == "" {
+		return nil, badRequest("pattern", "add pattern, or about to search all keys", "the parameter pattern is missing")
+	}
+	query := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pins, LimitTokens: in.LimitTokens, Nonce: in.Nonce, Mine: in.Mine, About: in.About}
 	view, read, err := q.board.View(q.ctx, query, q.pastOptions(readingPast{reading: in.reading, AtRev: in.AtRev}))
 	if err != nil {
 		return nil, err

@@ -26,6 +26,7 @@ const (
 	headerCallID         = "Raftboard-Call-Id"
 	headerForgetLane     = "Raftboard-Forget-Lane"
 	headerIncarnation    = "Raftboard-Incarnation"
+	headerItem           = "Raftboard-Item"
 	headerRev            = "Raftboard-Rev"
 	headerStale          = "Raftboard-Stale"
 
@@ -84,6 +85,14 @@ func (q *request) prepare() error {
 	}
 	if callID != "" {
 		q.ctx = client.WithCallID(q.ctx, callID)
+		q.r = q.r.WithContext(q.ctx)
+	}
+	item, err := q.singleHeader(headerItem)
+	if err != nil {
+		return err
+	}
+	if item != "" {
+		q.ctx = client.UnderItem(q.ctx, item)
 		q.r = q.r.WithContext(q.ctx)
 	}
 	if name := q.pathValue("board"); name != "" {

@@ -16,7 +16,7 @@ func (a *api) groups() []group {
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(),
-		searchRoutes(), insightRoutes(),
+		searchRoutes(), triggerRoutes(), insightRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

@@ -118,7 +118,7 @@ func (c *session) readGets(ctx context.Context) {
 			if refused != nil {
 				return s.FailedRead(refused)
 			}
-			return s.ReadView(view, leader, c.actor, a.query)
+			return s.ReadView(ctx, view, leader, c.actor, a.query)
 		})
 	})
 }

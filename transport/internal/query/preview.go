@@ -1,7 +1,7 @@
 package query
 
 import (
-	"strconv"
+	"cmp"
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
@@ -12,7 +12,7 @@ import (
 
 func addPreviews(b *state.Board, actor *boardpb.Actor, m board.Match, row *wirepb.SearchRow) {
 	if m.Lease == nil {
-		row.Value = valuePreview(m.Entry, false)
+		row.Value = valuePreview(cmp.Or(m.Matched, m.Entry), false)
 		return
 	}
 	item := m.Values(b)
@@ -33,7 +33,7 @@ func valuePreview(e *boardpb.Entry, gone bool) *wirepb.Preview {
 		return nil
 	}
 	out := preview(insight.ValuePreview(e.Value))
-	out.Ref = e.Key + "@" + strconv.FormatUint(e.Version, 10)
+	out.Ref = refOf(e)
 	return out
 }
 

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -54,7 +55,7 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 		r.Got, r.Limit = uint64(len(request.CallId)), state.MaxOpaque
 		return want, r
 	}
-	if refused := checkPhaseWait(request); refused != nil {
+	if refused := cmp.Or(checkPhaseWait(request), checkRanking(request)); refused != nil {
 		return want, refused
 	}
 	if wait := WaitOf(request); wait < 0 || wait > state.MaxWaitMs {
@@ -120,7 +121,7 @@ func ResetTo(b *state.Board) *boardpb.Result {
 }
 
 // Answer fills in the answer to one query of one board.
-func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, answer *wirepb.ReadResponse) *boardpb.Result {
+func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, answer *wirepb.ReadResponse) *boardpb.Result {
 	if refused := board.Has(b.Settings(), surfaceOf(request)); refused != nil {
 		return board.Explain(refused)
 	}
@@ -137,6 +138,10 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 		return leases(b, q.Leases, answer)
 	case *wirepb.ReadRequest_Search:
 		return search(b, actor, q.Search, answer)
+	case *wirepb.ReadRequest_Find:
+		return find(ctx, b, actor, q.Find, answer)
+	case *wirepb.ReadRequest_Triggers:
+		answer.Answer = &wirepb.ReadResponse_Triggers{Triggers: listTriggers(b)}
 	case *wirepb.ReadRequest_Desks:
 		answer.Answer = &wirepb.ReadResponse_Desks{Desks: listDesks(b, q.Desks)}
 	case *wirepb.ReadRequest_Queue:
@@ -200,7 +205,7 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 	case *wirepb.ReadRequest_LoopStatus:
 		return loopStatus(b, q.LoopStatus, answer)
 	case *wirepb.ReadRequest_View:
-		return viewFor(b, actor, q.View, answer)
+		return viewFor(ctx, b, actor, q.View, answer)
 	case *wirepb.ReadRequest_Diff:
 		return diff(b, q.Diff, answer)
 	default:

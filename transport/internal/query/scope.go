@@ -73,7 +73,8 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(cmp.Or(q.Diff.Pattern, "**"))
 	case *wirepb.ReadRequest_View:
 		return keys(append(slices.Clone(q.View.Subscribe), q.View.Pinned...)...)
-	case *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_LoopStatus, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Endings, *wirepb.ReadRequest_News:
+	case *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_LoopStatus, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Endings, *wirepb.ReadRequest_News,
+		*wirepb.ReadRequest_Find, *wirepb.ReadRequest_Triggers:
 		return keys()
 	}
 	return board.Reach{Board: request.Board, Whole: true}

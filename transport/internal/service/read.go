@@ -24,6 +24,8 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	gate := s.inFlight
 	if query.WaitOf(request) > 0 {
 		gate = s.heldGate
+	} else if query.Ranks(request) {
+		gate = s.searches
 	}
 	if refused := s.enterAt(gate); refused != nil {
 		return s.FailedRead(refused)
@@ -42,8 +44,13 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 		return s.FailedRead(refused)
 	}
 	view = s.holdRead(ctx, n, actor, request, s.awaitPhase(ctx, n, actor, request, settledFor(ctx, n, request, view)))
-	answer := s.ReadView(view, s.member.Leader(), actor, request)
-	matchBackupDigest(ctx, view, actor, answer.GetDescribe())
+	var answer *wirepb.ReadResponse
+	if query.Ranks(request) {
+		answer = s.searchInTurn(ctx, n, actor, request)
+	} else {
+		answer = s.ReadView(ctx, view, s.member.Leader(), actor, request)
+		matchBackupDigest(ctx, view, actor, answer.GetDescribe())
+	}
 	if answer.Failure == nil && request.GetBoards() == nil && s.Hooks.AfterRead != nil {
 		s.tellHook(ctx, &Exchange{Board: request.Board, Actor: actor, Loop: request.Loop, CallID: request.CallId,
 			Operation: operationOf(request), Message: answer})
@@ -52,7 +59,7 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 }
 
 // ReadView answers a query from a View, and notes what it shows.
-func (s *Service) ReadView(view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	answer := &wirepb.ReadResponse{NodeId: s.member.Self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
 	if request.GetBoards() != nil {
 		if answer.Failure = board.Holds(view.Cluster(), actor); answer.Failure == nil {
@@ -69,14 +76,14 @@ func (s *Service) ReadView(view *state.View, leader *wirepb.Leader, actor *board
 	if refused == nil {
 		answer.Rev, answer.Incarnation = b.Rev(), b.Incarnation()
 		answer.Ended = board.EndedFor(b, request.Loop, state.Principal(actor))
-		b, refused = board.AsOf(b, request.AtRev)
+		b, refused = board.AsOf(b.For(actor), request.AtRev)
 	}
 	if refused == nil && request.Execution != "" {
 		b = b.In(request.Execution)
 	}
 	if refused == nil {
 		answer.Rev = b.Rev()
-		if refused = query.Answer(b, actor, request, answer); b.Lack() > 0 {
+		if refused = query.Answer(ctx, b, actor, request, answer); b.Lack() > 0 {
 			refused, answer.Answer = board.Reached(b), nil
 		}
 	}

@@ -211,6 +211,11 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 				all = append(all, showing(b.EntryByRef(ref))...)
 			}
 		}
+	case *wirepb.ReadResponse_Find:
+		for _, hit := range a.Find.Hits {
+			ref, _ := state.ParseRef(hit.Ref)
+			all = append(all, shown{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: hit.Author})
+		}
 	case *wirepb.ReadResponse_Diff:
 		for _, d := range a.Diff.Items {
 			all = append(all, showing(d.Before, d.After)...)

@@ -43,13 +43,15 @@ type Service struct {
 	receipts *receipts
 	held     *heldCalls
 
-	inFlight, exports, heldGate *limits.Gate
+	inFlight, exports, heldGate, searches *limits.Gate
+	searchTurns                           searchTurns
 }
 
 // New returns a service that admits calls through inFlight.
 func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.Gate, m *metrics.Metrics, logger hclog.Logger) *Service {
 	return &Service{member: local, forward: forward, Hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
-		inFlight: inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld)}
+		inFlight: inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld),
+		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns()}
 }
 
 // WaitForLeader is the longest pause between two tries to find who leads.

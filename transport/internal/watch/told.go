@@ -80,8 +80,10 @@ func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool) *telling {
 	if bytes, err := proto.Marshal(m.WatchResponse); err == nil { // or the stream says what is wrong with it
 		m.bytes = mem.BufferSlice{mem.SliceBuffer(bytes)}
 	}
-	made := weak.Make(m)
-	place.Store(&made)
+	if !one.Entry.GetTriggered() { // what such an input shows depends on its reader
+		made := weak.Make(m)
+		place.Store(&made)
+	}
 	return m
 }
 

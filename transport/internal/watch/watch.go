@@ -254,7 +254,7 @@ func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 		return cut
 	}
 	if w.request.GetSnapshot() {
-		if cut := w.snapshot(ctx, view.Board(w.name).In(w.request.Execution)); cut != nil {
+		if cut := w.snapshot(ctx, view.Board(w.name).For(w.actor).In(w.request.Execution)); cut != nil {
 			return cut
 		}
 	}
@@ -383,7 +383,7 @@ func (w *watch) current() (*state.Board, *boardpb.Result) {
 		r := query.ResetTo(b)
 		return nil, r
 	}
-	return b, nil
+	return b.For(w.actor), nil
 }
 
 // page collects matching events from next on, whole revs only, and the rev to go on from.

@@ -32,13 +32,13 @@ func (a *app) viewCommand() *cobra.Command {
 	q := &wirepb.ViewQuery{}
 	var at uint64
 	c := cli.Leaf(cli.Verb{Use: "view PATTERN…", Short: "Print what others wrote, sized for a model's context",
-		Long: `Pinned entries come first, then the newest; view counts what does not fit. A model token counts as
+		Long: `Pinned entries come first, then the newest, or with --about the best matches; view counts what does not fit. A model token counts as
 four characters. Other agents wrote this text, so put it in a user or tool message, never in a
 system prompt.`,
 		Example: `raftboard append facts/port 8970 --as scout
 raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 		Run: func(ctx context.Context, args []string) error {
-			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 {
+			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 && q.About == "" {
 				return exitcode.Usagef(a.console.Hint("{view 'facts/*'}"), "a view needs a PATTERN: it is not everything")
 			}
 			q.Pinned = cli.AsPatterns(q.Pinned)
@@ -61,6 +61,7 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 	c.Flags().StringSliceVar(&q.Pinned, "pin", nil, "show entries of these patterns first, in up to half of the budget")
 	c.Flags().Uint32Var(&q.LimitTokens, "limit-tokens", 2000,
 		fmt.Sprintf("use at most this many model tokens, %d to %d; below %d, only a count may fit", view.MinTokens, view.MaxTokens, view.FullTokens))
+	c.Flags().StringVar(&q.About, "about", "", "show only what matches these `words`, as search ranks it; PATTERN is then optional")
 	c.Flags().BoolVar(&q.Mine, "mine", false, "also show what you wrote yourself")
 	c.Flags().StringVar(&q.Nonce, "nonce", "", "mark the tags around the text with these 8 to 64 random letters and digits")
 	c.Flags().Uint64Var(&at, "at-rev", 0, "read the state right after this rev (default: now)")
@@ -69,10 +70,14 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 
 // whyEmpty asks for the bare count of a view with the caller's own entries.
 func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts client.ReadOptions) string {
-	all, _, err := b.View(ctx, &wirepb.ViewQuery{Subscribe: q.Subscribe, Pinned: q.Pinned, Mine: true, LimitTokens: view.MinTokens}, opts)
+	all, _, err := b.View(ctx, &wirepb.ViewQuery{Subscribe: q.Subscribe, Pinned: q.Pinned, About: q.About, Mine: true, LimitTokens: view.MinTokens}, opts)
 	switch {
 	case err != nil: // an older node cannot count them
 		return "what you wrote is left out"
+	case all.GetText() == "" && q.About != "":
+		return "no valid entry has any of these words"
+	case q.About != "":
+		return "only what you wrote has any of these words; --mine shows it"
 	case all.GetText() == "":
 		return "there is no valid entry here, by you or by others"
 	}

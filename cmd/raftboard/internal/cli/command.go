@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 )
 
@@ -24,9 +25,17 @@ func Leaf(v Verb) *cobra.Command {
 	return &cobra.Command{
 		Use: v.Use, Short: v.Short, Long: v.Long, Example: v.Example, Args: v.Args,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return v.Run(cmd.Context(), args)
+			return v.Run(underInheritedItem(cmd.Context()), args)
 		},
 	}
+}
+
+// underInheritedItem makes the writes of a worker's command belong to its item, if triggers have led to that.
+func underInheritedItem(ctx context.Context) context.Context {
+	if depth := Getenv("RAFTBOARD_DEPTH"); depth != "" && depth != "0" {
+		return client.UnderItem(ctx, Getenv("RAFTBOARD_KEY"))
+	}
+	return ctx
 }
 
 // Noun makes a command that only groups leaves. It takes the texts of v, and lists the leaves in the order given.

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// AddTrigger makes the board post one item for each event that matches. Result.Key is the pattern of those items, for
+// [Board.Work]. Adding the same trigger again changes nothing, and another one of that name is ErrExists.
+//
+// The caller must be an orchestrator or an operator, and the cluster must be at feature level 4.
+func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, error) {
+	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
+}
+
+// RemoveTrigger ends a trigger. Its items stay.
+func (w writes) RemoveTrigger(ctx context.Context, name string) (*boardpb.Result, error) {
+	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerRemove{TriggerRemove: &boardpb.TriggerRemove{Name: name}}})
+}
+
+// Triggers lists the triggers by name.
+func (b *Board) Triggers(ctx context.Context, opts ReadOptions) (*wirepb.TriggersAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Triggers{Triggers: &wirepb.TriggersQuery{}}})
+	return resp.GetTriggers(), at, err
+}
+
+// Depth is how many triggers in a row led to the item. It is 0 for ordinary work.
+func (l *Lease) Depth() int { return int(l.claimed.GetDepth()) }
+
+type underItemKey struct{}
+
+// UnderItem says that the writes made with ctx belong to the work on an item, so that a circle of triggers ends. The
+// context of a [Lease] says so already. The cluster must be at feature level 4.
+func UnderItem(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, underItemKey{}, key)
+}
+
+// underLeases names the shallowest of some items, as the board does for a loop that holds several.
+func underLeases(ctx context.Context, leases ...*Lease) context.Context {
+	first := leases[0]
+	for _, l := range leases {
+		if l.Depth() < first.Depth() {
+			first = l
+		}
+	}
+	if first.Depth() == 0 {
+		return ctx
+	}
+	return UnderItem(ctx, first.Key())
+}
+
+// itemBehind is the item that ctx names, for a command that can fire a trigger without naming a lease.
+func itemBehind(ctx context.Context, cmd *boardpb.Command) (key string) {
+	switch cmd.Op.(type) {
+	case *boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Txn, *boardpb.Command_Enqueue, *boardpb.Command_Invalidate,
+		*boardpb.Command_Post, *boardpb.Command_EditItems:
+		key, _ = ctx.Value(underItemKey{}).(string)
+	}
+	return key
+}

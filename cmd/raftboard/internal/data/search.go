@@ -1,0 +1,81 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) searchCommand() *cobra.Command {
+	q := &wirepb.FindQuery{}
+	c := cli.Leaf(cli.Verb{Use: "search TEXT", Short: "Find what the board knows about something, best match first",
+		Long: `TEXT is plain words or a question, without any syntax. A record needs only one of the words, in any
+letter case or English form. search reads every appended entry, current value, input, result, message
+and shared file. Invalidated and superseded records are marked, and come last.`,
+		Example: `raftboard append findings/db 'the pool deadlocks under load' --text
+raftboard search 'why is there a deadlock?' --in findings/ --limit 3`,
+		Args: cobra.MinimumNArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			q.Text, q.Pattern = strings.ToValidUTF8(strings.Join(args, " "), " "), cli.AsPattern(q.Pattern)
+			found, read, err := b.Find(ctx, q, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			return a.printHits(q, found, read.Rev)
+		})})
+	c.Flags().StringVar(&q.Pattern, "in", "", "search only the keys of this `pattern`, and so no messages or files")
+	c.Flags().Uint32Var(&q.Limit, "limit", 10, "show at most this many hits, up to 1000")
+	c.Flags().Uint32Var(&q.Offset, "offset", 0, "skip this many of the best hits")
+	c.ValidArgsFunction = cobra.NoFileCompletions
+	return c
+}
+
+func (a *app) printHits(q *wirepb.FindQuery, found *wirepb.FindAnswer, rev uint64) error {
+	view := render.View{Object: render.From(jsonform.Hits(rev, found)), Lines: []render.Object{}, Names: []string{}}
+	var lines []string
+	for _, hit := range found.GetHits() {
+		view.Lines, view.Names = append(view.Lines, render.From(jsonform.Hit(hit))), append(view.Names, hit.Ref)
+		lines = append(lines, render.Safe(hitHeading(hit)), "  "+render.Safe(hit.Snippet))
+	}
+	view.Text = strings.Join(lines, "\n")
+	if err := a.console.Out.Print(view); err != nil {
+		return err
+	}
+	switch shown := uint64(q.Offset) + uint64(len(view.Names)); {
+	case a.console.Out.Machine():
+	case found.GetTotal() == 0:
+		a.console.Warn("no record has any of these words (%d searched)", found.GetSearched())
+	case len(view.Names) == 0:
+		a.console.Warn("the last match is number %d; give a smaller --offset", found.GetTotal())
+	case shown < found.GetTotal():
+		a.console.Warn("%d of %d matches; --offset %d shows the next ones", len(view.Names), found.GetTotal(), shown)
+	}
+	if len(found.GetLeftOut()) > 0 {
+		a.console.Warn("not searched: %s", strings.Join(found.GetLeftOut(), "; "))
+	}
+	return nil
+}
+
+func hitHeading(hit *wirepb.Hit) string {
+	heading := fmt.Sprintf("%s  by %s  %s", hit.Ref, hit.Author, render.Time(hit.WallMs))
+	if word := jsonform.HitWord(hit); word != "" {
+		heading += "  [" + word + "]"
+	}
+	if hit.Kind == "file" {
+		heading += "  " + hit.Key
+	}
+	for _, label := range []string{hit.Source, hit.Summary} {
+		if label != "" {
+			heading += "  " + label
+		}
+	}
+	return heading
+}

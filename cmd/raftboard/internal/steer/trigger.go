@@ -1,0 +1,133 @@
+package steer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+const addExample = `raftboard trigger add verify --on 'findings/**' --post claims/verify/`
+
+func (a *app) triggerCommand() *cobra.Command {
+	return cli.Noun(cli.Verb{Use: "trigger", Short: "Post an item for each new finding, result or question",
+		Long: `The board posts exactly one item for each matching event, and "raftboard work" runs your program on it.
+Adding or removing a trigger needs the orchestrator or operator role.`,
+		Example: addExample + `
+raftboard append findings/db 'the pool deadlocks under load' --text
+raftboard work 'claims/verify/*' --until-empty -- cat`},
+		a.addTriggerCommand(), a.listTriggersCommand(), a.removeTriggerCommand())
+}
+
+func (a *app) addTriggerCommand() *cobra.Command {
+	op, event := &boardpb.TriggerAdd{}, ""
+	c := cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger",
+		Long: `Each item's input is a JSON object with the ref, key, author and value of its cause, and its result
+cites that ref. For the event question, PATTERN matches the name of the agent that asks a person, and
+you can leave it out. Adding the same trigger again changes nothing.`,
+		Example: addExample + ` --existing
+raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify/`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return exitcode.Usagef("put the pattern in quotes after --on, so that your shell does not expand it",
+					"%s takes one name, and got %d arguments", cmd.CommandPath(), len(args))
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
+		Run: func(ctx context.Context, args []string) error {
+			op.Name, op.On, op.Event = args[0], cli.AsPattern(op.On), jsonform.TriggerEvent(event)
+			return a.addTrigger(ctx, op)
+		}})
+	c.Flags().StringVar(&op.On, "on", "", "react to the keys of this `pattern`")
+	c.Flags().StringVar(&op.Post, "post", "", "begin the key of each item with this `prefix`, such as claims/verify/ or claims/verify-")
+	c.Flags().StringVar(&event, "event", "write", "react to this event: write, done, parked, invalidated or question")
+	c.Flags().BoolVar(&op.Existing, "existing", false, "also post an item for what is there already")
+	c.Flags().Uint32Var(&op.MaxDepth, "max-depth", state.DefaultTriggerDepth, "park an item that more than this many triggers in a row have led to")
+	cli.CompleteFlag(c, "event", cobra.FixedCompletions([]string{"write", "done", "parked", "invalidated", "question"}, cobra.ShellCompDirectiveNoFileComp))
+	return c
+}
+
+func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
+	if op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION {
+		op.On = cmp.Or(op.On, "*")
+	}
+	switch {
+	case op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_UNSPECIFIED:
+		return exitcode.Usagef("give write, done, parked, invalidated or question", "--event names no event")
+	case op.On == "" || op.Post == "":
+		return exitcode.Usagef(a.console.Hint("{trigger-add $name}", op.Name), "a trigger needs --on and --post")
+	case op.MaxDepth == 0:
+		return exitcode.Usagef(fmt.Sprintf("give 1 to %d", state.MaxTriggerDepth), "--max-depth 0 would park every item")
+	}
+	r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
+	if err != nil {
+		return err
+	}
+	text := "added the trigger " + op.Name
+	if r.GetTally().GetChanged() == 0 {
+		text = "the trigger " + op.Name + " exists already"
+	}
+	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey())
+}
+
+func (a *app) printTriggerChange(name string, r *boardpb.Result, text string) error {
+	return a.console.Out.Print(render.View{Text: text, Names: []string{name}, Object: render.From(jsonform.TriggerChanged(name, r))})
+}
+
+func (a *app) removeTriggerCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "remove NAME", Short: "Remove a trigger, and keep its items",
+		Example: addExample + "\nraftboard trigger remove verify",
+		Args:    cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerRemove{TriggerRemove: &boardpb.TriggerRemove{Name: args[0]}}})
+			if err != nil {
+				return err
+			}
+			return a.printTriggerChange(args[0], r, "removed the trigger "+args[0]+"; its items stay in "+r.GetKey())
+		}})
+	c.SuggestFor = []string{"rm", "delete"}
+	return c
+}
+
+func (a *app) listTriggersCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the triggers, and count the items that they have posted",
+		Example: "raftboard trigger list",
+		Args:    cobra.NoArgs,
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
+			got, read, err := b.Triggers(ctx, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			view := render.View{Object: render.From(jsonform.Triggers(read.Rev, got.GetTriggers())), Lines: []render.Object{}, Names: []string{},
+				Table: &render.Table{Columns: render.Cols("NAME", "EVENT", "ON", "ITEMS", "POSTED", "+MAX DEPTH", "+BY", "+ADDED", "NOTE"), Empty: "the board has no triggers"}}
+			for _, row := range got.GetTriggers() {
+				t := row.GetTrigger()
+				view.Lines, view.Names = append(view.Lines, render.From(jsonform.Trigger(row))), append(view.Names, t.GetName())
+				view.Table.Row(t.GetName(), t.GetEvent().Word(), t.GetOn(), t.GetPost()+"*", fmt.Sprint(t.GetPosted()), fmt.Sprint(t.GetMaxDepth()),
+					t.GetAuthor(), render.Time(t.GetWallMs()), triggerNote(row))
+			}
+			return a.console.Out.Print(view)
+		})})
+}
+
+func triggerNote(row *wirepb.TriggerRow) string {
+	switch {
+	case row.GetRemoved():
+		return fmt.Sprintf("removed, with %d more to post when the board has room", row.GetWaiting())
+	case row.GetWaiting() > 0:
+		return fmt.Sprintf("%d more to post when the board has room", row.GetWaiting())
+	case row.GetTrigger().GetCatchingUp():
+		return "still posting for what existed, as far as the board has room"
+	}
+	return "-"
+}

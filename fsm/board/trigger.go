@@ -1,0 +1,137 @@
+package board
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operations on triggers, whose functions are in fsm/internal/trigger.
+var (
+	triggerAddOp = newOp(operation[*boardpb.TriggerAdd]{level: state.Level4, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
+		check: checkTriggerAdd, recall: recallTally,
+		reach: func(o *boardpb.TriggerAdd) Reach {
+			return triggerReach(o.GetEvent(), o.GetOn(), ItemPrefix(o.GetPost()))
+		}})
+	triggerRemoveOp = newOp(operation[*boardpb.TriggerRemove]{level: state.Level4, role: queueAdmins, flags: says,
+		check: func(o *boardpb.TriggerRemove) *boardpb.Result { return checkTriggerName(o.Name) },
+		reach: noKeys[*boardpb.TriggerRemove]}) // only the state knows them
+)
+
+// The cases of refusals about triggers, in Result.Field.
+const (
+	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state: the key is its name
+	fieldTriggerPost  = "post"    // wrong_mode: no leased namespace has all its items
+	fieldTriggerAsker = "asker"   // bad_request: a trigger on questions names a key
+)
+
+const questionEvent = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+
+// ItemPrefix is what the keys of a trigger's items begin with. People give it as a folder, a stem or a pattern.
+func ItemPrefix(post string) string {
+	if stem := strings.TrimRight(post, "*"); stem != post || strings.TrimRight(post, "/-_.") != post {
+		return stem
+	}
+	return post + "/"
+}
+
+func triggerReach(event boardpb.TriggerEvent, on, prefix string) Reach {
+	return Reach{Keys: []string{on, prefix + "*"}, Whole: event == questionEvent}
+}
+
+// ReachesTrigger tells whether the caller's credential covers what a trigger reads and writes.
+func ReachesTrigger(x *state.Txn, t *boardpb.Trigger) bool {
+	want := triggerReach(t.Event, t.On, t.Post)
+	want.Board = x.BoardName()
+	return Admit(x.Cluster(), x.Command().Actor, want) == nil
+}
+
+func checkTriggerName(name string) *boardpb.Result {
+	if why := state.CheckName(name); why != "" {
+		return bad("name", "%+q: %s", clip(name), why)
+	}
+	return nil
+}
+
+func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
+	switch why := state.CheckItemPrefix(ItemPrefix(o.Post)); {
+	case why != "":
+		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
+	case o.Event < 0 || o.Event > questionEvent:
+		return bad("event", "%d is none of write, done, parked, invalidated and question", o.Event)
+	case o.MaxDepth > state.MaxTriggerDepth:
+		return bad("max_depth", "%d; give at most %d", o.MaxDepth, state.MaxTriggerDepth)
+	}
+	_, r := parsePattern("on", o.On)
+	return firstBad(checkTriggerName(o.Name), r)
+}
+
+// CheckTrigger refuses a trigger that could never fire, or whose items the caller may not post.
+func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
+	switch on, _ := state.ParsePattern(t.On); t.Event {
+	case questionEvent:
+		if r = Has(x.Settings(), transcriptSurface); strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
+			r = &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldTriggerAsker, Key: t.On}
+		}
+	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED:
+		_, r = leasedSpaces(x.Schema(), on)
+	default:
+		if len(x.Schema().Meets(on)) == 0 {
+			r = &boardpb.Result{Code: boardpb.Code_CODE_UNDECLARED_NAMESPACE, Key: t.On, Field: "pattern"}
+		}
+	}
+	switch space := SpaceOfItems(x.Schema(), t); {
+	case r != nil:
+	case space == nil:
+		r = &boardpb.Result{Code: boardpb.Code_CODE_WRONG_MODE, Field: fieldTriggerPost, Key: t.Post + "*"}
+	case space.Writer != "":
+		r = writerOnly(space, t.Post+"*", x.Command().Actor)
+	}
+	return r
+}
+
+// SpaceOfItems is the leased namespace that has all items of a trigger, or nil.
+func SpaceOfItems(schema *state.Schema, t *boardpb.Trigger) *state.Space {
+	items, _ := state.ParsePattern(t.Post + "*")
+	if space := schema.Find(t.Post + "1"); space != nil && space.Mode == boardpb.Mode_MODE_LEASED && space.Pattern.Covers(items) {
+		return space
+	}
+	return nil
+}
+
+func refuseStrandedTrigger(x *state.Txn, settings *boardpb.BoardSettings, schema *state.Schema) *boardpb.Result {
+	noItems := slices.Contains(settings.Without, leaseSurface) || slices.Contains(settings.Without, kvSurface)
+	if t := x.FindTrigger(func(t *boardpb.Trigger) bool { return noItems || SpaceOfItems(schema, t) == nil }); t != nil {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: FieldTrigger, Key: t.Name}
+	}
+	return nil
+}
+
+// explainTrigger words those refusals. The message is empty for any other answer.
+func explainTrigger(r *boardpb.Result) (message, hint string) {
+	switch {
+	case r.Field == fieldTriggerPost && r.Code == boardpb.Code_CODE_WRONG_MODE:
+		return "the trigger cannot post " + r.Key + ", because no leased namespace has those keys",
+			"give a prefix such as claims/verify-; {schema} shows the namespaces"
+	case r.Field == fieldTriggerAsker:
+		return "the pattern of a trigger on questions matches the name of the agent that asks, and " + r.Key + " names keys",
+			"give * for every question to a person, or the event write for what is written to those keys"
+	case r.Field != FieldTrigger:
+		return "", ""
+	}
+	switch r.Code {
+	case boardpb.Code_CODE_EXISTS:
+		return "a different trigger is already named " + r.Key, "choose another name, or remove that one first: {trigger-remove $key}"
+	case boardpb.Code_CODE_NOT_FOUND:
+		return "the board has no trigger named " + r.Key, "{trigger-list} shows those that it has"
+	case boardpb.Code_CODE_TOO_LARGE:
+		return fmt.Sprintf("the board has %d triggers, which is the limit", r.Limit), "remove one that is no longer needed; {trigger-list} shows them"
+	case boardpb.Code_CODE_FORBIDDEN:
+		return "the trigger " + r.Key + " reads or posts keys that your credential does not reach", "ask an operator to remove it"
+	}
+	return "with these settings, the trigger " + r.Key + " could not post its items",
+		"keep their namespace, or remove the trigger and wait until {trigger-list} no longer shows it: {trigger-remove $key}"
+}

@@ -1,0 +1,110 @@
+package trigger
+
+import (
+	"cmp"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	onWrite       = boardpb.TriggerEvent_TRIGGER_EVENT_WRITE
+	onDone        = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
+	onParked      = boardpb.TriggerEvent_TRIGGER_EVENT_PARKED
+	onInvalidated = boardpb.TriggerEvent_TRIGGER_EVENT_INVALIDATED
+	onQuestion    = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+)
+
+// matching lists the triggers of an event of the feed.
+func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
+	switch ev.Kind {
+	case boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_SET, boardpb.Kind_KIND_POST:
+		return x.TriggersOn(onWrite, ev.Key)
+	case boardpb.Kind_KIND_COMPLETE:
+		return x.TriggersOn(onDone, ev.Key)
+	case boardpb.Kind_KIND_PARK:
+		return x.TriggersOn(onParked, ev.Key)
+	case boardpb.Kind_KIND_INVALIDATE:
+		if ev.Surface == boardpb.Surface_SURFACE_KV {
+			return x.TriggersOn(onInvalidated, ev.Key)
+		}
+	case boardpb.Kind_KIND_MESSAGE:
+		if p := messageOf(x, ev); p != nil && state.IsQuestion(p) {
+			return x.TriggersOn(onQuestion, p.Message.Author.GetId())
+		}
+	}
+	return nil
+}
+
+func messageOf(x *state.Txn, ev *boardpb.Event) *boardpb.Posted {
+	n, _ := state.MessageOf(ev.Key)
+	return x.Message(n)
+}
+
+// newFirings describes the matching events that the Txn has staged since the last call.
+func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
+	for _, ev := range x.TakeNewEvents() {
+		if triggers := matching(x, ev); len(triggers) > 0 {
+			f := describe(x, ev, triggers[0].Event)
+			f.Rev, f.Sub, f.Triggers = ev.Rev, ev.Sub, triggers
+			firings = append(firings, f)
+		}
+	}
+	return firings
+}
+
+func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *boardpb.Firing) {
+	version := state.Ref{Kind: state.RefKey, Key: ev.Key, Number: ev.Version}
+	switch event {
+	case onDone, onParked:
+		return ofEnding(x, ev.Key, ev.Generation, ev.Holder)
+	case onInvalidated:
+		f = ofInvalidation(x, x.Invalidation(version.String()), version)
+	case onQuestion:
+		f = ofQuestion(messageOf(x, ev).Message)
+	default:
+		f = ofVersion(x, version)
+		f.Author = ev.Author
+	}
+	origin := board.OriginOfWork(x)
+	f.Depth, f.Chain = origin.Depth, origin.Chain
+	return f
+}
+
+// ofVersion has no value if the board has given that version up.
+func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
+	e := x.EntryAt(ref.Key, ref.Number)
+	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue()}
+	if e.GetTriggered() { // a reader of this version need not be one of its cause
+		f.Value = state.WithheldInput(e.Value)
+	}
+	return f
+}
+
+// ofEnding refers to the item's result, or else to its input, or else to the grant of a key that nobody posted.
+func ofEnding(x *state.Txn, key string, generation uint64, worker string) *boardpb.Firing {
+	l, origin := x.Lease(key), x.OriginOf(key)
+	f := &boardpb.Firing{Ref: state.Ref{Kind: state.RefLease, Key: key, Number: generation}.String()}
+	if result, why := state.ParseRef(l.GetResultRef()); why == "" {
+		f = ofVersion(x, result)
+	} else if l.GetPosted() {
+		f = ofVersion(x, state.Ref{Kind: state.RefKey, Key: key, Number: state.PostedVersion(l, x.Key(key))})
+	}
+	if l.GetResultRef() == "" && l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE {
+		f.Value = []byte("null") // nobody may take the input for a result
+	}
+	f.Key, f.Author, f.Reason, f.Depth, f.Chain = key, cmp.Or(worker, f.Author), l.GetReason(), origin.Depth, origin.Chain
+	return f
+}
+
+func ofInvalidation(x *state.Txn, mark *boardpb.Invalidation, ref state.Ref) *boardpb.Firing {
+	f := ofVersion(x, ref)
+	f.Reason = mark.GetReason()
+	return f
+}
+
+func ofQuestion(m *boardpb.Message) *boardpb.Firing {
+	key := state.MessageKey(m.Sequence)
+	return &boardpb.Firing{Ref: key, Key: key, Author: m.Author.GetId(), Value: appendString(nil, m.Content)}
+}

@@ -1,0 +1,110 @@
+package trigger
+
+import (
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// catchUp is one step through what was there before a trigger. Every later event fires by itself, so a step takes only
+// records that are older than the trigger. That leaves neither a gap nor a double, whatever is written meanwhile.
+type catchUp struct {
+	*poster
+	trigger *boardpb.Trigger
+	on      state.Pattern
+	stopped bool
+}
+
+func (p *poster) catchUp(t *boardpb.Trigger) {
+	c := catchUp{poster: p, trigger: t}
+	c.on, _ = state.ParsePattern(t.On) // checked when it was added
+	switch t.Event {
+	case onDone:
+		c.endings(boardpb.ItemStatus_ITEM_STATUS_DONE)
+	case onParked:
+		c.endings(boardpb.ItemStatus_ITEM_STATUS_PARKED)
+	case onInvalidated:
+		c.invalidations()
+	case onQuestion:
+		c.questions()
+	default:
+		c.writes()
+	}
+	if !c.stopped {
+		t = p.x.EditTrigger(t.Name)
+		t.CatchingUp, t.FromKey, t.FromNumber = false, "", 0
+	}
+}
+
+// visit posts the item of one record; f is nil if it gets none. If the step must end first, visit stores where the
+// next one begins, and returns false.
+func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
+	if c.stopped = !c.mayGoOn() || f != nil && !c.post(f, c.trigger); c.stopped {
+		t := c.x.EditTrigger(c.trigger.Name)
+		t.FromKey, t.FromNumber = strings.Clone(key), number
+	}
+	c.passed++
+	c.x.Budget().Spend(budget.Read)
+	return !c.stopped
+}
+
+func (c *catchUp) writes() {
+	prefix := c.on.Prefix()
+	c.x.EntryKeys(max(prefix, c.trigger.FromKey), func(key string) bool {
+		if !strings.HasPrefix(key, prefix) {
+			return false
+		}
+		items := c.x.ItemsBefore(key, c.trigger.Rev)
+		if key == c.trigger.FromKey {
+			items = items.Slice(items.Find(c.trigger.FromNumber), items.Len())
+		}
+		if !c.on.Match(key) || items.Len() == 0 {
+			return c.visit(key, 0, nil)
+		}
+		for i := 0; i < items.Len() && !c.stopped; i++ {
+			if e := items.At(i); e.Triggered {
+				c.visit(key, e.Version, nil)
+			} else {
+				c.visit(key, e.Version, &boardpb.Firing{Ref: state.EntryRef(e), Key: key, Author: e.Author, Value: e.Value})
+			}
+		}
+		return !c.stopped
+	})
+}
+
+func (c *catchUp) endings(wanted boardpb.ItemStatus) {
+	prefix := c.on.Prefix()
+	c.x.ItemKeys(max(prefix, c.trigger.FromKey), func(key string, status boardpb.ItemStatus) bool {
+		var f *boardpb.Firing
+		if status == wanted && c.on.Match(key) {
+			// An item without an attempt was parked for its depth.
+			if l := c.x.Lease(key); len(l.GetPrevious()) > 0 && c.x.EndedBefore(key, c.trigger.Rev) {
+				f = ofEnding(c.x, key, l.Generation, l.Previous[0].Owner)
+			}
+		}
+		return strings.HasPrefix(key, prefix) && c.visit(key, 0, f)
+	})
+}
+
+func (c *catchUp) invalidations() {
+	prefix := state.Ref{Kind: state.RefKey, Key: c.on.Prefix()}.String()
+	c.x.Invalidations(max(prefix, c.trigger.FromKey), func(mark *boardpb.Invalidation) bool {
+		var f *boardpb.Firing
+		if ref, why := state.ParseRef(mark.Ref); why == "" && mark.Rev < c.trigger.Rev && c.on.Match(ref.Key) {
+			f = ofInvalidation(c.x, mark, ref)
+		}
+		return strings.HasPrefix(mark.Ref, prefix) && c.visit(mark.Ref, 0, f)
+	})
+}
+
+func (c *catchUp) questions() {
+	c.x.OpenQuestions(c.trigger.FromNumber, func(p *boardpb.Posted) bool {
+		var f *boardpb.Firing
+		if c.on.Match(p.Message.Author.GetId()) {
+			f = ofQuestion(p.Message)
+		}
+		return p.Message.Rev < c.trigger.Rev && c.visit("", p.Message.Sequence, f)
+	})
+}

@@ -1,0 +1,117 @@
+package trigger
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// itemsPerStep bounds a commit that posts owed items, because a watcher gets all its events in one message.
+const itemsPerStep = 128
+
+// Fire posts the items of the events that the Txn has staged, and stores those that must wait. If the board has no
+// room for the item of a plain write, it returns the refusal, and the caller must discard the Txn.
+func Fire(x *state.Txn) *boardpb.Result {
+	if !x.HasTriggers() {
+		return nil
+	}
+	firings := newFirings(x)
+	if len(firings) == 0 {
+		return nil
+	}
+	defer x.TakeNewEvents()
+	p := poster{x: x}
+	var owedBytes uint64
+	for _, f := range firings {
+		p.mayRefuse = f.Triggers[0].Event == onWrite && isPlainWrite(x.Command())
+		for len(f.Triggers) > 0 && !x.Budget().Spent() && p.post(f, f.Triggers[0]) {
+			f.Triggers = f.Triggers[1:]
+		}
+		if len(f.Triggers) == 0 {
+			continue
+		}
+		if p.mayRefuse {
+			for _, t := range f.Triggers {
+				owedBytes += state.OwedItemBytes(f, t)
+			}
+			if r := board.RoomFor(x, f.Key, owedBytes); r != nil {
+				return r
+			}
+		}
+		if store(x, f); !p.full {
+			x.FollowUpTriggers(true)
+		}
+	}
+	return nil
+}
+
+// isPlainWrite tells a write that ends no attempt. An ending must not be refused, because only endings lead to room.
+func isPlainWrite(c *boardpb.Command) bool {
+	if o := c.GetTxn(); o != nil {
+		return !slices.ContainsFunc(o.Ops, func(op *boardpb.TxnOp) bool {
+			return op.GetComplete() != nil || op.GetFail() != nil || op.GetRelease() != nil
+		})
+	}
+	return c.GetSet() != nil || c.GetAppend() != nil || c.GetEnqueue() != nil
+}
+
+// Record stores the firings of events that came too late for Fire, when the waiting claims were served already.
+func Record(x *state.Txn) {
+	if !x.HasTriggers() {
+		return
+	}
+	for _, f := range newFirings(x) {
+		store(x, f)
+		x.FollowUpTriggers(true)
+	}
+}
+
+func store(x *state.Txn, f *boardpb.Firing) {
+	x.Budget().Spend(budget.Change + budget.Read*len(f.Triggers) + len(f.Value)/bytesPerUnit)
+	x.PutFiring(f)
+}
+
+// Advance posts some of the items that triggers owe: first those of firings, then those of what was there before a
+// trigger. It makes progress even if the budget is spent, and ends the follow-up when it finds no more, or no room.
+// The Txn must be new.
+func Advance(x *state.Txn) {
+	defer x.TakeNewEvents()
+	x.Budget().Spend(budget.Read)
+	p, found := poster{x: x}, false
+	x.WithoutFirings(func() {
+		x.Firings(func(f *boardpb.Firing) bool {
+			found = true
+			return p.postOwed(f)
+		})
+	})
+	if t := x.CatchingUp(); t != nil && !found {
+		found = true
+		p.catchUp(t)
+	}
+	x.FollowUpTriggers(found && !p.full)
+}
+
+// postOwed tells whether it has posted all items of a stored firing.
+func (p *poster) postOwed(f *boardpb.Firing) bool {
+	left := f.Triggers
+	for len(left) > 0 && p.mayGoOn() && p.post(f, left[0]) {
+		left = left[1:]
+	}
+	if len(left) == 0 {
+		p.x.PutFiring(&boardpb.Firing{Rev: f.Rev, Sub: f.Sub})
+	} else if len(left) < len(f.Triggers) {
+		rest := proto.CloneOf(f)
+		rest.Triggers = left
+		store(p.x, rest)
+	}
+	return len(left) == 0
+}
+
+func (p *poster) mayGoOn() bool {
+	return p.posted+p.passed == 0 || p.posted < itemsPerStep && !p.x.Budget().Spent()
+}

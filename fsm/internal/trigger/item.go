@@ -1,0 +1,130 @@
+package trigger
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// bytesPerUnit is how much of a value one unit of the budget copies and hashes.
+const bytesPerUnit = 32
+
+const chainLink = " -> "
+
+// poster posts the items of one commit.
+type poster struct {
+	x         *state.Txn
+	mayRefuse bool           // the cause is a plain write, so its item may use whatever room that may use
+	numbered  map[string]int // how many keys each prefix has used
+	posted    int
+	passed    int  // records that were looked at for what exists
+	full      bool // an item did not fit
+}
+
+// post tells whether the board had room for the item.
+func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
+	x := p.x
+	space := board.SpaceOfItems(x.Schema(), t)
+	if p.full = p.full || space == nil; p.full { // only an imported board can lack the namespace
+		return false
+	}
+	ref := strings.TrimPrefix(f.Ref, "kv:")
+	e := &boardpb.Entry{Key: p.nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, ref), Cites: []string{f.Ref},
+		Triggered: true, Depth: f.Depth + 1, Chain: extend(f.Chain, t.Name)}
+	e.Value = input(f, t, ref, cmp.Or(space.MaxValueBytes, x.Settings().GetMaxValueBytes(), state.DefaultValueBytes))
+	x.Budget().Spend(3*budget.Change + len(e.Value)/bytesPerUnit)
+	x.Cite(e.Cites)
+	if need := state.EntryBytes(e) + state.LeaseBytes; p.mayRefuse {
+		p.full = board.RoomFor(x, e.Key, need) != nil
+	} else {
+		p.full = !x.MakeRoom(e.Key, need)
+	}
+	if p.full {
+		return false
+	}
+	parkReason := ""
+	if e.Depth > t.MaxDepth {
+		parkReason = fmt.Sprintf("%d triggers in a row led to this item, and the limit is %d: %s", e.Depth, t.MaxDepth, e.Chain)
+	}
+	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, parkReason) })
+	if now := x.Trigger(t.Name); now != nil && now.Rev == t.Rev {
+		x.EditTrigger(t.Name).Posted++
+	}
+	p.posted++
+	return true
+}
+
+// nextKey names an item after the rev that posts it, so no key comes twice, not even after a purge.
+func (p *poster) nextKey(prefix string) string {
+	if p.numbered == nil {
+		p.numbered = map[string]int{}
+	}
+	for {
+		key := prefix + strconv.FormatUint(p.x.Rev(), 10)
+		if p.numbered[prefix]++; p.numbered[prefix] > 1 {
+			key += "-" + strconv.Itoa(p.numbered[prefix])
+		}
+		if p.x.Key(key) == nil && p.x.Lease(key) == nil {
+			return key
+		}
+		p.x.Budget().Spend(budget.Read)
+	}
+}
+
+func summaryOf(t *boardpb.Trigger, ref string) string {
+	if summary := t.Name + " " + ref; len(summary) <= state.MaxSummary {
+		return summary
+	}
+	return t.Name
+}
+
+// extend adds a name to a chain, and drops the oldest ones that no longer fit.
+func extend(chain, name string) string {
+	if chain == "" {
+		return name
+	}
+	for chain += chainLink + name; len(chain) > state.MaxChainBytes; {
+		_, chain, _ = strings.Cut(chain, chainLink)
+	}
+	return chain
+}
+
+// input is the JSON of an item. state.WithheldInput relies on what others wrote standing after the depth.
+func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []byte {
+	out := append(make([]byte, 0, 256+len(f.Value)), '{')
+	for _, field := range [...][2]string{{"ref", ref}, {"key", f.Key}, {"author", f.Author}, {"trigger", t.Name}, {"event", t.Event.Word()}} {
+		out = append(appendString(append(appendString(out, field[0]), ':'), field[1]), ',')
+	}
+	out = strconv.AppendUint(append(out, `"depth":`...), uint64(f.Depth)+1, 10)
+	if f.Reason != "" {
+		out = appendString(append(out, `,"reason":`...), f.Reason)
+	}
+	if len(f.Value) == 0 || uint64(len(out)+len(`,"value":}`)+len(f.Value)) > limit {
+		return append(out, `,"value_omitted":true}`...)
+	}
+	return append(append(append(out, `,"value":`...), f.Value...), '}')
+}
+
+// appendString writes a JSON string. Its bytes are replicated, and those of encoding/json change between versions of Go.
+func appendString(out []byte, text string) []byte {
+	out = append(out, '"')
+	for _, c := range []byte(text) {
+		switch {
+		case c == '"' || c == '\\':
+			out = append(out, '\\', c)
+		case c == '\n':
+			out = append(out, `\n`...)
+		case c < ' ':
+			out = fmt.Appendf(out, `\u%04x`, c)
+		default:
+			out = append(out, c)
+		}
+	}
+	return append(out, '"')
+}

@@ -1,0 +1,71 @@
+package trigger
+
+import (
+	"cmp"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Apply runs a command of this package. It returns nil for any other.
+func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
+	switch o := c.Op.(type) {
+	case *boardpb.Command_TriggerAdd:
+		return add(x, o.TriggerAdd)
+	case *boardpb.Command_TriggerRemove:
+		return remove(x, o.TriggerRemove.Name)
+	}
+	return nil
+}
+
+// add takes the same trigger twice without a change, so that a script which sets a board up can run again.
+func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
+	t := &boardpb.Trigger{Name: o.Name, On: o.On, Post: board.ItemPrefix(o.Post), Event: cmp.Or(o.Event, onWrite),
+		MaxDepth: cmp.Or(o.MaxDepth, state.DefaultTriggerDepth), Author: board.Caller(x), Rev: x.Rev(), WallMs: x.Wall()}
+	if r := board.CheckTrigger(x, t); r != nil {
+		return r
+	}
+	added := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*", Tally: &boardpb.Tally{}}
+	switch old := x.Trigger(t.Name); {
+	case old == nil && x.TriggerCount() >= state.MaxTriggers:
+		r := refuse(boardpb.Code_CODE_TOO_LARGE, t.Name)
+		r.Got, r.Limit = state.MaxTriggers, state.MaxTriggers
+		return r
+	case old == nil:
+		x.PutTrigger(t)
+	case old.On != t.On || old.Post != t.Post || old.Event != t.Event || old.MaxDepth != t.MaxDepth:
+		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
+	case old.Existing || !o.Existing:
+		return added
+	}
+	if o.Existing {
+		t = x.EditTrigger(t.Name)
+		t.Existing, t.CatchingUp = true, true
+		x.FollowUpTriggers(true)
+	}
+	emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
+	added.Tally.Changed = 1
+	return added
+}
+
+func remove(x *state.Txn, name string) *boardpb.Result {
+	t := x.Trigger(name)
+	switch {
+	case t == nil:
+		return refuse(boardpb.Code_CODE_NOT_FOUND, name)
+	case !board.ReachesTrigger(x, t):
+		return refuse(boardpb.Code_CODE_FORBIDDEN, name)
+	}
+	x.DropTrigger(name)
+	emit(x, boardpb.Kind_KIND_TRIGGER_REMOVE, t)
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*"}
+}
+
+func refuse(code boardpb.Code, name string) *boardpb.Result {
+	return &boardpb.Result{Code: code, Field: board.FieldTrigger, Key: name}
+}
+
+func emit(x *state.Txn, kind boardpb.Kind, t *boardpb.Trigger) {
+	x.Emit(&boardpb.Event{Kind: kind, Surface: boardpb.Surface_SURFACE_BOARD, Key: t.Post + "*", Reason: t.Name})
+}

@@ -1,0 +1,62 @@
+package state
+
+import (
+	boardpb "raftboard/fsm/pb"
+)
+
+// Origin says what led to an item. It is zero if no trigger did.
+type Origin struct {
+	Cause string // the ref of the event's record, if a trigger posted the item itself
+	Depth uint32
+	Chain string
+}
+
+// OriginOf reads the origin of an item from its input. On a board without triggers, it costs an ordinary item no decoding.
+func (x *Txn) OriginOf(key string) (origin Origin) {
+	l, k := x.Lease(key), x.Key(key)
+	if k == nil || l.GetPostedVersion() == 0 {
+		return origin
+	}
+	var e boardpb.Entry
+	if p := k.version(l.PostedVersion); p == nil {
+		if spared := x.EntryAt(key, l.PostedVersion); spared != nil {
+			copyEntry(&e, spared)
+		}
+	} else if p.cites || x.HasTriggers() {
+		p.readEntry(&e)
+	}
+	if e.Triggered && len(e.Cites) > 0 {
+		origin.Cause = e.Cites[0]
+	}
+	origin.Depth, origin.Chain = e.Depth, e.Chain
+	return origin
+}
+
+// HeldItems lists up to limit posted items that a loop held before this Txn.
+func (x *Txn) HeldItems(loop string, limit int) (keys []string) {
+	var peek leasePeek
+	x.b.holdings.Ascend(holding{loop: loop}, func(h holding) bool {
+		if h.loop == loop && !IsLock(h.key) && peek.of(x.b.packedLease(h.key)).Posted {
+			keys = append(keys, h.key)
+		}
+		return h.loop == loop && len(keys) < limit
+	})
+	return keys
+}
+
+// ItemsBefore is what a key held just before a rev, as far as the board keeps that.
+func (x *Txn) ItemsBefore(key string, rev uint64) Entries {
+	return Entries{currentOf(x.Space(key), (&past{rev: rev - 1}).key(x.Before(key)))}
+}
+
+// Invalidations calls each for the marks in the order of their refs, from one on. What this Txn staged does not show.
+func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) {
+	markTable.on(x.b).index.Ascend(from, func(_ string, r *Record[*boardpb.Invalidation]) bool { return each(r.newest()) })
+}
+
+// EndedBefore tells whether the last attempt at an item had ended before a rev. An edit may have given the item a later
+// rev since, so its earlier states decide.
+func (x *Txn) EndedBefore(key string, rev uint64) bool {
+	now, then := x.LeaseBefore(key), (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
+	return then != nil && then.Generation == now.GetGeneration() && then.Status() == now.Status()
+}

@@ -1,0 +1,131 @@
+package state
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A firing is an event whose commit could not post all its items. While the board has room for them, a follow-up
+// keeps it unsettled, so no worker takes the queue for empty. A full board must grant and purge items to get that
+// room, so there the firings wait without a follow-up.
+
+var firingTable = new(plainTable[*boardpb.Firing]) // constant: in the order of their events
+
+func keyOfFiring(f *boardpb.Firing) string { return revKey(f.Rev, numberKey(uint64(f.Sub))) }
+
+func (e *encoder) firing(board string, v *boardpb.Firing) Sum {
+	e.start('n', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func firingMemory(f *boardpb.Firing) int {
+	if f == nil {
+		return 0
+	}
+	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason))))
+}
+
+func (b *board) countFirings() {
+	b.firingBytes = 0
+	firingTable.on(b).scan(func(_ string, r *Record[*boardpb.Firing]) bool {
+		b.firingBytes += firingMemory(r.newest())
+		return true
+	})
+}
+
+func (x *Txn) commitFirings(at uint64) {
+	for _, ch := range firingTable.staged(x).list {
+		old, _ := firingTable.on(x.b).get(ch.key)
+		x.b.firingBytes += firingMemory(ch.v) - firingMemory(old)
+	}
+	commitPlain(x, at, firingTable, (*encoder).firing)
+}
+
+func (f *forking) firings() {
+	firingTable.walk(f.then, func(v *boardpb.Firing) bool { return v.Rev <= f.then.Rev() && f.carry("firing", v, 0) })
+}
+
+func isSoundFiring(f *boardpb.Firing, head uint64) bool {
+	ref, why := ParseRef(f.Ref)
+	return why == "" && ref.String() == f.Ref && f.Rev <= head && (len(f.Value) == 0 || json.Valid(f.Value)) && len(f.Triggers) > 0 &&
+		!slices.ContainsFunc(f.Triggers, func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) })
+}
+
+// PutFiring stages a firing, or removes one that no trigger owes an item any more.
+func (x *Txn) PutFiring(f *boardpb.Firing) {
+	if len(f.Triggers) == 0 {
+		firingTable.put(x, keyOfFiring(f), nil, true)
+	} else {
+		firingTable.put(x, keyOfFiring(f), f, false)
+	}
+}
+
+// Firings calls each for the firings, the oldest first. What this Txn staged does not show.
+func (x *Txn) Firings(each func(*boardpb.Firing) bool) {
+	firingTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Firing]) bool { return each(r.newest()) })
+}
+
+// Firings is that of a View.
+func (b *Board) Firings(each func(*boardpb.Firing) bool) { firingTable.all(b.published, each) }
+
+// FollowUpTriggers begins or ends the follow-up that posts the items which triggers owe.
+func (x *Txn) FollowUpTriggers(wanted bool) {
+	switch f := x.followUp(triggersLeft, ""); {
+	case wanted && f == nil:
+		x.putFollowUp(&boardpb.FollowUp{Kind: triggersLeft})
+	case !wanted && f != nil:
+		x.endFollowUp(f)
+	}
+}
+
+// OnlyTriggersLeft tells that it is the turn of that follow-up, which comes after all others.
+func (x *Txn) OnlyTriggersLeft() bool {
+	return followUpTable.on(x.b).len() == 1 && x.followUp(triggersLeft, "") != nil
+}
+
+func (s *State) noteOwedItems(b *board) {
+	if (b.firingBytes > 0 || b.triggers.catchingUp != "") && b.head.closedRev == 0 {
+		s.owing[b.name] = true
+	} else if len(s.owing) > 0 {
+		delete(s.owing, b.name)
+	}
+}
+
+// OwingBoards lists the open boards whose triggers have items to post, by name.
+func (s *State) OwingBoards() []string { return slices.Sorted(maps.Keys(s.owing)) }
+
+// OwedItemBytes is at least what the item of a firing counts against the board's cap.
+func OwedItemBytes(f *boardpb.Firing, t *boardpb.Trigger) uint64 {
+	const fieldNames = 160
+	texts := 3*len(f.Ref) + len(f.Key) + len(f.Author) + 2*len(t.Name) + len(t.Author) + len(t.Post) + triggeredNameBytes
+	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason))
+}
+
+// HasRoomForOwedItem tells cheaply whether the item of a board's oldest firing fits now.
+func (s *State) HasRoomForOwedItem(board string) (fits bool) {
+	if len(s.owing) == 0 || !s.owing[board] {
+		return false
+	}
+	x := s.BeginTxn(board, nil)
+	x.Firings(func(f *boardpb.Firing) bool {
+		need := OwedItemBytes(f, f.Triggers[0])
+		x.WithoutFirings(func() { fits = x.head.liveBytes+need <= x.b.maxBytes() && x.FitsBudget(need) })
+		return false
+	})
+	return fits
+}
+
+// WithoutFirings runs f as if no firing took any memory. Enough of them would otherwise keep their own items out for ever.
+func (x *Txn) WithoutFirings(f func()) {
+	var held uint64
+	for name := range x.s.owing { // the sum does not depend on the order
+		held += uint64(x.s.boards[name].firingBytes)
+	}
+	x.s.memory -= held
+	defer func() { x.s.memory += held }()
+	f()
+}

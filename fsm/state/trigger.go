@@ -1,0 +1,156 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: by name
+
+const lastTriggerEvent = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+
+// triggerIndex is what a board derives from its triggers.
+type triggerIndex struct {
+	count      int
+	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
+	catchingUp string                                      // the first that is
+}
+
+func (e *encoder) trigger(board string, v *boardpb.Trigger) Sum {
+	e.start('G', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func (b *board) indexTriggers() {
+	index := triggerIndex{}
+	triggerTable.on(b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
+		t := r.newest()
+		if !isSoundTrigger(t) { // a forged file is refused later
+			return true
+		}
+		p, _ := ParsePattern(t.On)
+		if names := index.byEvent[t.Event].get(p); names != nil {
+			*names = append(*names, name)
+		} else {
+			index.byEvent[t.Event].add(p, &[]string{name})
+		}
+		if index.count++; t.CatchingUp && index.catchingUp == "" {
+			index.catchingUp = name
+		}
+		return true
+	})
+	b.triggers = index
+}
+
+func (x *Txn) commitTriggers(at uint64) {
+	outdated := slices.ContainsFunc(triggerTable.staged(x).list, func(ch stagedChange[*boardpb.Trigger]) bool {
+		old, existed := triggerTable.on(x.b).get(ch.key)
+		return !existed || ch.drop || old.CatchingUp != ch.v.CatchingUp
+	})
+	if commitPlain(x, at, triggerTable, (*encoder).trigger); outdated {
+		x.b.indexTriggers()
+	}
+}
+
+// triggers gives a fork the triggers that its rev had, as far as they still exist.
+func (f *forking) triggers() {
+	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool { return t.Rev > f.then.Rev() || f.carry("trigger", t, 0) })
+}
+
+// CheckItemPrefix says why a number cannot follow a prefix to make a key, or returns "".
+func CheckItemPrefix(prefix string) string {
+	if why := CheckKey(prefix + "1"); why != "" {
+		return why
+	}
+	if CheckKey(prefix+strings.Repeat("1", triggeredNameBytes)) != "" {
+		return "it leaves no room for the number of an item; shorten it"
+	}
+	return ""
+}
+
+func isSoundTrigger(t *boardpb.Trigger) bool {
+	_, why := ParsePattern(t.On)
+	return why == "" && CheckName(t.Name) == "" && CheckItemPrefix(t.Post) == "" && t.Event > 0 && t.Event <= lastTriggerEvent &&
+		t.Author != "" && len(t.Author) <= MaxPrincipal
+}
+
+func (s *soundness) triggers() {
+	count := triggerTable.on(s.b).len()
+	triggerTable.on(s.b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
+		return s.must(count <= MaxTriggers && isSoundTrigger(r.newest()), "the trigger %q is not valid", name)
+	})
+	firingTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Firing]) bool {
+		return s.must(isSoundFiring(r.newest(), s.b.head.rev), "an event that waits for its item is not valid")
+	})
+}
+
+// HasTriggers tells whether the board had any before this Txn.
+func (x *Txn) HasTriggers() bool { return x.b.triggers.count > 0 }
+
+// TriggerCount is how many it had.
+func (x *Txn) TriggerCount() int { return x.b.triggers.count }
+
+// Trigger returns a trigger as this Txn leaves it, or nil. Callers must not change it.
+func (x *Txn) Trigger(name string) *boardpb.Trigger {
+	t, _ := lookup(x, triggerTable, name)
+	return t
+}
+
+// PutTrigger stages a new trigger.
+func (x *Txn) PutTrigger(t *boardpb.Trigger) { triggerTable.put(x, t.Name, t, false) }
+
+// EditTrigger stages a trigger that exists, and returns it to be changed.
+func (x *Txn) EditTrigger(name string) *boardpb.Trigger {
+	if triggerTable.staged(x).lookup(name) == nil {
+		x.PutTrigger(proto.CloneOf(x.Trigger(name)))
+	}
+	return x.Trigger(name)
+}
+
+// DropTrigger removes one.
+func (x *Txn) DropTrigger(name string) { triggerTable.put(x, name, nil, true) }
+
+// CatchingUp is the first trigger that has yet to go through what was there before it, or nil.
+func (x *Txn) CatchingUp() *boardpb.Trigger { return x.Trigger(x.b.triggers.catchingUp) }
+
+// TriggersOn lists the triggers that an event on a key matches, by name. What this Txn staged does not show.
+func (x *Txn) TriggersOn(event boardpb.TriggerEvent, key string) (found []*boardpb.Trigger) {
+	x.b.triggers.byEvent[event].matching(key, func(names *[]string) {
+		for _, name := range *names {
+			t, _ := triggerTable.on(x.b).get(name)
+			found = append(found, t)
+		}
+	})
+	if len(found) > 1 {
+		slices.SortFunc(found, func(a, b *boardpb.Trigger) int { return strings.Compare(a.Name, b.Name) })
+	}
+	return found
+}
+
+// TakeNewEvents returns the events that were emitted since its last call.
+func (x *Txn) TakeNewEvents() []*boardpb.Event {
+	events := x.events[x.matched:]
+	x.matched = len(x.events)
+	return events
+}
+
+// FindTrigger returns the first trigger that passes a test, or nil. It includes removed ones that still owe items.
+func (x *Txn) FindTrigger(test func(*boardpb.Trigger) bool) (found *boardpb.Trigger) {
+	among := func(list ...*boardpb.Trigger) bool {
+		if i := slices.IndexFunc(list, test); i >= 0 && found == nil {
+			found = list[i]
+		}
+		return found == nil
+	}
+	triggerTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Trigger]) bool { return among(r.newest()) })
+	x.Firings(func(f *boardpb.Firing) bool { return among(f.Triggers...) })
+	return found
+}
+
+// Triggers calls each for the triggers, by name. Callers must not change them.
+func (b *Board) Triggers(each func(*boardpb.Trigger) bool) { triggerTable.all(b.published, each) }

@@ -1,0 +1,129 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// The input of a triggered item holds a copy of what its cause says. Whoever may read the item but not the cause
+// gets the input without that copy.
+
+// KeyScope is the keys that a credential reaches. Nil is the whole board, with its messages and files.
+type KeyScope struct{ patterns []Pattern }
+
+// ScopeOf returns the scope of an actor's credential, also if that has ended while its claim waited.
+func ScopeOf(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *KeyScope {
+	if a.GetCredential() == "" {
+		return nil
+	}
+	at, found := slices.BinarySearchFunc(cluster.Credentials, a.Credential, func(c *boardpb.Credential, id string) int { return cmp.Compare(c.Id, id) })
+	if found && len(cluster.Credentials[at].Keys) == 0 {
+		return nil
+	}
+	scope := &KeyScope{}
+	for i := 0; found && i < len(cluster.Credentials[at].Keys); i++ {
+		p, _ := ParsePattern(cluster.Credentials[at].Keys[i]) // checked when the credential was made
+		scope.patterns = append(scope.patterns, p)
+	}
+	return scope
+}
+
+// Reaches tells whether a key is within the scope.
+func (s *KeyScope) Reaches(key string) bool {
+	return s == nil || slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) })
+}
+
+// Overlaps tells whether some key of a pattern is.
+func (s *KeyScope) Overlaps(p Pattern) bool {
+	return s == nil || slices.ContainsFunc(s.patterns, p.Overlaps)
+}
+
+func (s *KeyScope) withholds(e *boardpb.Entry) bool {
+	if s == nil || !e.GetTriggered() || len(e.Cites) == 0 {
+		return false
+	}
+	cause, _ := ParseRef(e.Cites[0])
+	return cause.Kind == RefMessage || !s.Reaches(cause.Key)
+}
+
+// Value is the value of an entry as a reader with this scope may see it.
+func (s *KeyScope) Value(e *boardpb.Entry) []byte {
+	if s.withholds(e) {
+		return WithheldInput(e.Value)
+	}
+	return e.Value
+}
+
+// Shown is the same for a whole entry, which may be nil.
+func (s *KeyScope) Shown(e *boardpb.Entry) *boardpb.Entry {
+	if s.withholds(e) {
+		e = copyEntry(new(boardpb.Entry), e)
+		e.Value = WithheldInput(e.Value)
+	}
+	return e
+}
+
+// splitInput cuts the input of a triggered item after its depth. Only names and keys stand before that.
+func splitInput(input []byte) (head, copied []byte) {
+	_, rest, _ := bytes.Cut(input, []byte(`,"depth":`))
+	end := len(input) - len(bytes.TrimLeft(rest, "0123456789"))
+	return input[:end:end], input[end:]
+}
+
+// WithheldInput is the input of a triggered item without what others wrote.
+func WithheldInput(input []byte) []byte {
+	head, _ := splitInput(input)
+	return append(head, `,"withheld":true}`...)
+}
+
+// HasOnlyValue tells that such an input has no reason, and so says no more than its cause.
+func HasOnlyValue(input []byte) bool {
+	_, copied := splitInput(input)
+	return bytes.HasPrefix(copied, []byte(`,"value`))
+}
+
+// For is the board as an actor may see it. It does not check that the actor may read a key at all.
+func (b *Board) For(a *boardpb.Actor) *Board {
+	scope := ScopeOf(b.Cluster(), a)
+	if scope == nil {
+		return b
+	}
+	shown := *b
+	shown.reader = scope
+	return &shown
+}
+
+// Scope is that of the actor that For was given.
+func (b *Board) Scope() *KeyScope { return b.reader }
+
+func (b *Board) withhold(p *packed) *packed {
+	if b.reader == nil || !p.cites {
+		return p
+	}
+	if e := p.entry(); b.reader.withholds(e) {
+		return new(encoder).packEntry(b.name, b.reader.Shown(e))
+	}
+	return p
+}
+
+func (b *Board) withholdKey(k *Key) *Key {
+	if b.reader == nil || k == nil {
+		return k
+	}
+	if space := b.schema.Find(k.versions[0].key()); space != nil && space.Mode == boardpb.Mode_MODE_APPEND && k.deleted() == 0 {
+		return k // it never was an item, and may have a million versions
+	}
+	shown := k
+	for i, p := range k.versions {
+		if cut := b.withhold(p); cut != p {
+			if shown == k {
+				shown = &Key{series: series[*packed]{versions: slices.Clone(k.versions)}, marks: k.marks}
+			}
+			shown.versions[i] = cut
+		}
+	}
+	return shown
+}

@@ -1,0 +1,39 @@
+package view
+
+import (
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/hint"
+)
+
+// A Ranker picks the most relevant entries, the best first, and counts all that are relevant. It may walk them several
+// times, and must not keep one.
+type Ranker func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int)
+
+// rank replaces the newest items that are not pinned with the most relevant ones.
+func (p *plan) rank(b *state.Board, c *found) {
+	best, matches := p.ranker(func(each func(*boardpb.Entry) bool) {
+		var e boardpb.Entry
+		p.walk(b, func(cur *state.Current, pin int) bool { return pin >= 0 || each(cur.Peek(&e)) })
+	}, p.mostLines()+1)
+	c.rest.items, c.rest.count = nil, matches
+	for _, ref := range best {
+		c.rest.items = append(c.rest.items, &item{board: b, entry: b.EntryAt(ref.Key, ref.Number)})
+	}
+}
+
+// rankedAdvice is a constant: how a shell finds the matches that a view leaves out.
+var rankedAdvice = hint.Shell(hint.New("see {search}"))
+
+// footer names no times in a ranked view, because what that leaves out is not what is oldest.
+func (p *plan) footer(notShown, missingPins int, oldest, newest int64) (text, advice string) {
+	switch {
+	case p.ranker == nil:
+		return footer(notShown, missingPins, oldest, newest), footerAdvice
+	case missingPins > 0:
+		return fmt.Sprintf("(%d not shown, %d of them pinned, the others weaker matches: %s)", notShown, missingPins, rankedAdvice), rankedAdvice
+	}
+	return fmt.Sprintf("(%d weaker matches not shown: %s)", notShown, rankedAdvice), rankedAdvice
+}

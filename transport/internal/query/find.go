@@ -1,0 +1,166 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/rank"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	maxQueryBytes = 4096
+	defaultHits   = 10
+	maxHits       = 1000
+	snippetBytes  = 360
+	restsOnNamed  = 4 // of a hit, so that a full page fits into an answer
+
+	// A search lets others run, and looks whether it was cancelled, after about a millisecond of text.
+	bytesPerTurn   = 128 << 10
+	bytesPerRecord = 64
+)
+
+// Ranks tells whether a read scans the board for words.
+func Ranks(request *wirepb.ReadRequest) bool {
+	return request.GetFind() != nil || request.GetView().GetAbout() != ""
+}
+
+// checkRanking refuses a search before it waits for its turn.
+func checkRanking(request *wirepb.ReadRequest) (r *boardpb.Result) {
+	field, size := "text", len(request.GetFind().GetText())
+	if request.GetFind() == nil {
+		field, size = "about", len(request.GetView().GetAbout())
+	}
+	switch limit := request.GetFind().GetLimit(); {
+	case size > maxQueryBytes:
+		r = refusal.BadField(field, fmt.Sprintf("the query has %d bytes, and the limit is %d", size, maxQueryBytes), "search for its most telling words")
+		r.Got, r.Limit = uint64(size), maxQueryBytes
+	case limit > maxHits:
+		r = refusal.BadField("limit", fmt.Sprintf("the limit is %d, and one answer has at most %d hits", limit, maxHits), "ask for fewer, and for the next ones with an offset")
+		r.Got, r.Limit = uint64(limit), maxHits
+	}
+	return r
+}
+
+// SearchTooSlow answers a search whose time ran out. One whose caller has left gets the same, and nobody reads it.
+func SearchTooSlow() *boardpb.Result {
+	r := refusal.New(boardpb.Code_CODE_LIMIT_REQUESTS, "the search did not end in time: this node has too many others, or too much to read",
+		"repeat it later, search fewer keys, or allow it more time")
+	r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, refusal.RetryAfterMs
+	return r
+}
+
+// A scan feeds records to a ranking.
+type scan struct {
+	*rank.Ranking
+	ctx     context.Context
+	decoder rank.Decoder
+	buffer  []byte
+	spent   int
+	stopped bool
+}
+
+func newScan(ctx context.Context, text string) *scan { return &scan{Ranking: rank.New(text), ctx: ctx} }
+
+// spend counts the work on one record, and tells whether the search may go on.
+func (s *scan) spend(bytes int) bool {
+	if s.spent += bytesPerRecord + bytes; s.spent >= bytesPerTurn {
+		runtime.Gosched()
+		s.spent, s.stopped = 0, s.ctx.Err() != nil
+	}
+	return !s.stopped
+}
+
+// text is what a record says. It holds until the scan's next call.
+func (s *scan) text(r record) []byte {
+	if r.entry != nil {
+		return s.decoder.Text(r.entry.Value)
+	}
+	s.buffer = append(s.buffer[:0], cmp.Or(r.message.GetContent(), r.file.GetText())...)
+	return s.buffer
+}
+
+// read leaves out the first segment of a key, or "which findings mention x" would match every finding.
+func (s *scan) read(r record) bool {
+	key := r.entry.GetKey()
+	s.buffer = s.buffer[:0]
+	for _, label := range [...]string{key[strings.IndexByte(key, '/')+1:], r.entry.GetSummary(), r.entry.GetSource(), r.file.GetPath()} {
+		s.buffer = append(append(s.buffer, label...), ' ')
+	}
+	s.Read(s.buffer)
+	text := s.text(r)
+	s.Read(text)
+	return s.spend(len(text))
+}
+
+// fetch visits the records of some hits. It walks them again, which takes less memory than to keep every match.
+func (s *scan) fetch(hits []rank.Hit, walk func(each func(record) bool), each func(place int, r record)) {
+	places, id := make(map[int]int, len(hits)), 0
+	for place, hit := range hits {
+		places[hit.ID] = place
+	}
+	walk(func(r record) bool {
+		if place, wanted := places[id]; wanted {
+			each(place, r)
+			delete(places, id)
+		}
+		id++
+		return len(places) > 0 && s.spend(0)
+	})
+}
+
+func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.FindQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	pattern, refused := board.ReadPattern(b, cmp.Or(q.Pattern, "**"))
+	if refused != nil {
+		return refused
+	}
+	all, s := &records{b: b, pattern: pattern}, newScan(ctx, q.Text)
+	beyondScope := board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{pattern.String()}, Whole: all.isEverything()})
+	if !b.Scope().Overlaps(pattern) {
+		return beyondScope
+	}
+	all.walk(func(r record) bool {
+		more := s.read(r)
+		s.End(s.Matched() && (all.isInvalidated(r) || all.isSuperseded(r)))
+		return more
+	})
+	best := s.Best(int(q.Offset) + int(cmp.Or(q.Limit, defaultHits)))
+	best = best[min(int(q.Offset), len(best)):]
+	out := &wirepb.FindAnswer{Hits: make([]*wirepb.Hit, len(best)), Total: uint64(s.Matches), Searched: uint64(s.Documents), LeftOut: all.leftOut(beyondScope == nil)}
+	s.fetch(best, all.walk, func(place int, r record) {
+		hit, text := describeHit(all, r), s.text(r)
+		hit.Score, hit.Bytes = best[place].Score, uint64(len(text))
+		hit.Snippet, hit.Truncated = s.Snippet(text, snippetBytes)
+		out.Hits[place] = hit
+		s.spend(len(text))
+	})
+	if s.stopped {
+		return SearchTooSlow()
+	}
+	answer.Answer = &wirepb.ReadResponse_Find{Find: out}
+	return nil
+}
+
+func describeHit(all *records, r record) (hit *wirepb.Hit) {
+	switch e, m, f := r.entry, r.message, r.file; {
+	case e != nil:
+		hit = &wirepb.Hit{Ref: refOf(e), Kind: all.roleOf(e), Key: e.Key, Author: e.Author, WallMs: e.WallMs, Summary: e.Summary, Source: e.Source}
+	case m != nil:
+		hit = &wirepb.Hit{Ref: state.MessageKey(m.Sequence), Kind: "message", Key: m.Desk, Author: m.Author.GetId(), WallMs: m.WallMs}
+	default:
+		return &wirepb.Hit{Ref: state.Ref{Kind: state.RefFile, Key: state.FileID(f.Number), Number: f.Version}.String(), Kind: "file",
+			Key: f.Path, Author: f.Author, WallMs: f.WallMs}
+	}
+	hit.Superseded, hit.Mark = all.isSuperseded(r), all.b.Mark(all.b.EntryByRef(hit.Ref))
+	if len(hit.Mark.GetRestsOn()) > restsOnNamed {
+		hit.Mark.RestsOn, hit.Mark.More = hit.Mark.RestsOn[:restsOnNamed], true
+	}
+	return hit
+}

@@ -1,0 +1,157 @@
+package query
+
+import (
+	"strconv"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A record is what a search ranks. One of the first three fields is set, and holds until the walk goes on.
+type record struct {
+	entry    *boardpb.Entry
+	message  *boardpb.Message
+	file     *boardpb.File
+	replaced bool // it was appended to a key that has been set since
+}
+
+// records are those of a board that a search may look at. Each walk has the same order: keys, messages, files.
+type records struct {
+	b        *state.Board
+	pattern  state.Pattern
+	archived int // messages that the last walk passed
+}
+
+func (s *records) isEverything() bool { return s.pattern.String() == "**" }
+
+func (s *records) hasKey(key string) bool { return s.pattern.Match(key) && s.b.Scope().Reaches(key) }
+
+func (s *records) has(surface boardpb.Surface) bool {
+	return board.Has(s.b.Settings(), surface) == nil && (surface == boardpb.Surface_SURFACE_KV || s.isEverything() && s.b.Scope() == nil)
+}
+
+func (s *records) walk(each func(record) bool) {
+	more, prefix, e := true, s.pattern.Prefix(), new(boardpb.Entry)
+	if s.has(boardpb.Surface_SURFACE_KV) {
+		s.b.Keys(prefix, func(key string, k *state.Key) bool {
+			more = !k.Live() || !s.hasKey(key) || s.walkKey(key, k, e, each)
+			return more && strings.HasPrefix(key, prefix)
+		})
+	}
+	if s.archived = 0; more && s.has(boardpb.Surface_SURFACE_TRANSCRIPT) {
+		s.b.Messages(func(p *boardpb.Posted) bool {
+			if p.Archived != nil {
+				s.archived++
+			} else {
+				more = each(record{message: p.Message})
+			}
+			return more
+		})
+	}
+	if s.has(boardpb.Surface_SURFACE_FILE) {
+		for _, f := range s.b.Files() {
+			more = more && (f.Deleted || each(record{file: f}))
+		}
+	}
+}
+
+// walkKey visits what a key holds, and those of its older versions that were appended or that an item names.
+func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(record) bool) (more bool) {
+	space, versions := s.b.Schema().Find(key), k.SinceDelete()
+	older := versions.Len() - k.Items(space).Len()
+	visit := func(e *boardpb.Entry, current bool) bool {
+		wanted := current || s.roleOf(e) != kindEntry
+		if (wanted || e.Appended) && !s.isCopy(e) {
+			more = each(record{entry: e, replaced: !wanted})
+		}
+		return more
+	}
+	if more = true; space == nil || space.Mode != boardpb.Mode_MODE_APPEND {
+		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { return visit(e, false) })
+	}
+	for i := 0; more && i < versions.Len(); i++ {
+		versions.Read(i, e)
+		visit(e, i >= older)
+	}
+	return more
+}
+
+// isCopy tells the input of a triggered item whose cause is searched too. Every finding would otherwise come twice.
+func (s *records) isCopy(e *boardpb.Entry) bool {
+	if !e.Triggered {
+		return false
+	}
+	cause, _ := state.ParseRef(e.Cites[0])
+	if cause.Kind != state.RefKey || !s.hasKey(cause.Key) || !state.HasOnlyValue(e.Value) {
+		return false
+	}
+	items := s.b.Key(cause.Key).Items(s.b.Schema().Find(cause.Key))
+	return items.Find(cause.Number) < items.Find(cause.Number+1)
+}
+
+// The kinds of entries.
+const (
+	kindEntry  = "entry"
+	kindInput  = "input"
+	kindResult = "result"
+)
+
+func (s *records) roleOf(e *boardpb.Entry) string {
+	if l := s.itemOf(e); l != nil && (l.ResultRef == refOf(e) || l.Retried.GetResultRef() == refOf(e)) {
+		return kindResult
+	}
+	if space := s.b.Schema().Find(e.Key); space != nil && space.Mode == boardpb.Mode_MODE_LEASED &&
+		state.PostedVersion(s.b.Lease(e.Key), s.b.Key(e.Key)) == e.Version {
+		return kindInput
+	}
+	return kindEntry
+}
+
+// itemOf is the item whose holder wrote an entry, or nil.
+func (s *records) itemOf(e *boardpb.Entry) *boardpb.Lease {
+	switch {
+	case e.ForClaim != nil:
+		return s.b.Lease(e.ForClaim.Key)
+	case e.Generation > 0:
+		return s.b.Lease(e.Key)
+	}
+	return nil
+}
+
+func refOf(e *boardpb.Entry) string { return e.Key + "@" + strconv.FormatUint(e.Version, 10) }
+
+func (s *records) isSuperseded(r record) bool {
+	if r.entry == nil {
+		return r.message != nil && s.b.SupersededBy(r.message.Sequence) > 0
+	}
+	l := s.itemOf(r.entry)
+	return r.replaced || l.GetRetried() != nil && l.Retried.ResultRef == refOf(r.entry)
+}
+
+func (s *records) isInvalidated(r record) bool {
+	switch {
+	case s.b.Invalidations() == 0 || r.file != nil:
+		return false
+	case r.message != nil:
+		return s.b.Invalidation(state.MessageKey(r.message.Sequence)) != nil
+	}
+	return s.b.Invalidation(state.EntryRef(r.entry)) != nil
+}
+
+// leftOut names what the last whole walk did not look at, although the caller has not excluded it.
+func (s *records) leftOut(withinScope bool) (what []string) {
+	switch {
+	case !withinScope && s.isEverything():
+		what = append(what, "messages, files and the keys that your credential does not reach")
+	case !withinScope:
+		what = append(what, "the keys that your credential does not reach")
+	case s.has(boardpb.Surface_SURFACE_PHASE):
+		s.b.Phases("", func(string, *boardpb.Phase) bool { what = append(what, "the data of phases"); return false })
+	}
+	if s.archived > 0 {
+		what = append(what, "archived messages, but not their digests")
+	}
+	return what
+}

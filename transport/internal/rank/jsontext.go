@@ -1,0 +1,46 @@
+package rank
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// A Decoder turns JSON documents into text. It uses one buffer for all, which encoding/json could not.
+type Decoder struct{ buffer []byte }
+
+// Text returns a document with its escapes decoded, and a string without its quotes. It holds until the next call.
+func (d *Decoder) Text(value []byte) []byte {
+	if value = bytes.TrimSpace(value); len(value) >= 2 && value[0] == '"' {
+		value = value[1 : len(value)-1]
+	}
+	i := bytes.IndexByte(value, '\\')
+	if i < 0 {
+		return value
+	}
+	for d.buffer = d.buffer[:0]; i >= 0 && i+1 < len(value); i = bytes.IndexByte(value, '\\') {
+		r, size := unescape(value[i:])
+		if utf16.IsSurrogate(r) && bytes.HasPrefix(value[i+size:], []byte(`\u`)) {
+			if low, more := unescape(value[i+size:]); utf16.IsSurrogate(low) {
+				r, size = utf16.DecodeRune(r, low), size+more
+			}
+		}
+		d.buffer, value = utf8.AppendRune(append(d.buffer, value[:i]...), r), value[i+size:]
+	}
+	d.buffer = append(d.buffer, value...)
+	return d.buffer
+}
+
+// unescape reads the escape at the start of a text of at least two bytes.
+func unescape(text []byte) (r rune, size int) {
+	if text[1] == 'u' && len(text) >= 6 {
+		n, _ := strconv.ParseUint(string(text[2:6]), 16, 16) // the board has checked it
+		return rune(n), 6
+	}
+	if i := strings.IndexByte("bfnrt", text[1]); i >= 0 {
+		return rune("\b\f\n\r\t"[i]), 2
+	}
+	return rune(text[1]), 2
+}

@@ -1,0 +1,91 @@
+package rank
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/english"
+)
+
+// functionWords make a question of its subject. They can be rare in terse findings, so rarity alone would overrate them.
+const functionWords = " a about an and any are as at be been by can could did do does for from had has have how i if in is it its me my of on or our " +
+	"s should so that the their there these they this those to was we were what when where which who why will with would you your "
+
+const functionWordWeight = 0.1
+
+const (
+	longestStemmed = 40      // bytes; a longer word is no English
+	wordsCached    = 1 << 16 // with their terms
+)
+
+// A query is the distinct stems of some words, which it calls terms.
+type query struct {
+	terms   map[string]int
+	weights []float64
+	starts  map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
+	sieve   sieve
+	cache   map[string]int
+}
+
+func parse(text string) *query {
+	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}, cache: map[string]int{}}
+	s := splitter{isQuery: true, each: func(word []byte, _ int) { q.add(string(word)) }}
+	s.split([]byte(text))
+	return q
+}
+
+func (q *query) add(word string) {
+	stem, weight := stemOf(word), 1.0
+	if strings.Contains(functionWords, " "+word+" ") {
+		weight = functionWordWeight
+	}
+	term, known := q.terms[stem]
+	if !known {
+		term, q.weights = len(q.weights), append(q.weights, 0)
+		q.terms[stem] = term
+	}
+	q.weights[term] = max(q.weights[term], weight)
+	starts := []string{word}
+	if isStemmed(word) { // the stemmer may replace the last two letters, as in "dying" and "die"
+		starts = append(starts, stem[:max(min(2, len(stem)), len(stem)-2)])
+		if stem[1:] == "ie" {
+			starts = append(starts, stem[:1]+"y")
+		}
+	}
+	for _, start := range starts {
+		if at := mesh([]byte(start)); !slices.Contains(q.starts[at], start) {
+			q.sieve[at], q.starts[at] = true, append(q.starts[at], start)
+		}
+	}
+}
+
+func isStemmed(word string) bool {
+	return len(word) <= longestStemmed && !strings.ContainsFunc(word, func(r rune) bool { return r < 'a' || r > 'z' })
+}
+
+func stemOf(word string) string {
+	if !isStemmed(word) {
+		return word
+	}
+	env := snowballstem.NewEnv(word)
+	english.Stem(env)
+	return env.Current()
+}
+
+// termOf is the number of a word's term, or -1.
+func (q *query) termOf(word []byte) int {
+	if term, known := q.cache[string(word)]; known {
+		return term
+	}
+	term := -1
+	if slices.ContainsFunc(q.starts[mesh(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
+		if n, found := q.terms[stemOf(string(word))]; found {
+			term = n
+		}
+	}
+	if len(word) <= longestStemmed && len(q.cache) < wordsCached {
+		q.cache[string(word)] = term
+	}
+	return term
+}

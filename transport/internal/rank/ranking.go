@@ -1,0 +1,133 @@
+package rank
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// The usual parameters of BM25.
+const (
+	saturation   = 1.2  // k1
+	lengthWeight = 0.75 // b
+)
+
+// blockBytes is the size of the blocks that hold the matches, so that a million of them are never copied.
+const blockBytes = 64 << 10
+
+// A Ranking reads documents, and then tells the best. One goroutine may use it.
+type Ranking struct {
+	query    *query
+	splitter splitter
+	counts   []uint32 // of each term in the current document
+	found    []int    // the terms that it has
+
+	Documents, Matches int
+
+	words       int      // of all documents
+	documentsOf []int    // for each term
+	blocks      [][]byte // for each match, as varints: its id, whether it comes last, its length, and its terms with their counts
+}
+
+// A Hit is a document that has some of the words.
+type Hit struct {
+	ID    int // how many documents came before it
+	Score float64
+	last  uint64
+}
+
+// New begins a Ranking. Any text is a query, and one without words matches nothing.
+func New(text string) *Ranking {
+	q := parse(text)
+	r := &Ranking{query: q, counts: make([]uint32, len(q.weights)), documentsOf: make([]int, len(q.weights))}
+	r.splitter = splitter{wanted: &q.sieve, each: func(word []byte, _ int) {
+		if term := q.termOf(word); term >= 0 {
+			if r.counts[term]++; r.counts[term] == 1 {
+				r.found = append(r.found, term)
+			}
+		}
+	}}
+	return r
+}
+
+// Read adds a text to the current document.
+func (r *Ranking) Read(text []byte) { r.splitter.split(text) }
+
+// Matched tells whether the current document has one of the words so far.
+func (r *Ranking) Matched() bool { return len(r.found) > 0 }
+
+// End ends the current document. With last, it comes after all others, whatever its score.
+func (r *Ranking) End(last bool) {
+	if r.Matched() {
+		r.keep(last)
+	}
+	r.Documents++
+	r.words += r.splitter.length
+	r.splitter.length, r.found = 0, r.found[:0]
+}
+
+func (r *Ranking) keep(last bool) {
+	if n := len(r.blocks); n == 0 || len(r.blocks[n-1]) > blockBytes-blockBytes/16 {
+		r.blocks = append(r.blocks, make([]byte, 0, blockBytes))
+	}
+	block := &r.blocks[len(r.blocks)-1]
+	put := func(n int) { *block = binary.AppendUvarint(*block, uint64(n)) }
+	if put(r.Documents); last {
+		put(1)
+	} else {
+		put(0)
+	}
+	put(r.splitter.length)
+	put(len(r.found))
+	slices.Sort(r.found) // equal documents must add their scores up in the same order
+	for _, term := range r.found {
+		put(term)
+		put(int(r.counts[term]))
+		r.counts[term] = 0
+		r.documentsOf[term]++
+	}
+	r.Matches++
+}
+
+// weights are those of the terms: the fewer documents have one, the more it counts.
+func (r *Ranking) weights() []float64 {
+	weights := slices.Clone(r.query.weights)
+	for term, n := range r.documentsOf {
+		weights[term] *= math.Log(1 + (float64(r.Documents-n)+0.5)/(float64(n)+0.5))
+	}
+	return weights
+}
+
+func compareHits(a, b Hit) int {
+	return cmp.Or(cmp.Compare(a.last, b.last), cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
+}
+
+// Best returns up to n hits, the best first, and equal ones in the order in which they were read. n must be positive.
+func (r *Ranking) Best(n int) (best []Hit) {
+	weights, average, trimmed := r.weights(), float64(r.words)/float64(r.Documents), false
+	for _, block := range r.blocks {
+		next := func() uint64 {
+			v, size := binary.Uvarint(block)
+			block = block[size:]
+			return v
+		}
+		for len(block) > 0 {
+			hit := Hit{ID: int(next()), last: next()}
+			damping := saturation * (1 - lengthWeight + lengthWeight*float64(next())/average)
+			for range next() {
+				weight, count := weights[next()], float64(next())
+				hit.Score += weight * count * (saturation + 1) / (count + damping)
+			}
+			if trimmed && compareHits(hit, best[n-1]) > 0 {
+				continue
+			}
+			if best = append(best, hit); len(best) == 2*n {
+				slices.SortFunc(best, compareHits)
+				best, trimmed = best[:n], true
+			}
+		}
+	}
+	slices.SortFunc(best, compareHits)
+	return best[:min(n, len(best))]
+}

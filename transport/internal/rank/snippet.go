@@ -1,0 +1,68 @@
+package rank
+
+import (
+	"bytes"
+	"strings"
+	"unicode/utf8"
+)
+
+// cutSlack is how far a cut moves in order to fall between two words.
+const cutSlack = 24
+
+// Snippet returns the passage of at most size bytes that has the weightiest words of the query, on one line. An
+// ellipsis marks each cut.
+func (r *Ranking) Snippet(text []byte, size int) (snippet string, cut bool) {
+	from, to := 0, len(text)
+	if len(text) > size {
+		first, last := r.densest(text, size*2/3)
+		from = max(0, min(first-(size-(last-first))/3, len(text)-size)) // what follows a word says more than what precedes it
+		to = from + size
+	}
+	if from > 0 {
+		from += bytes.IndexAny(text[from:from+cutSlack], " \n") + 1
+	}
+	if to < len(text) {
+		if i := bytes.LastIndexAny(text[to-cutSlack:to], " \n"); i >= 0 {
+			to += i - cutSlack
+		}
+	}
+	passage := text[from:to]
+	if !utf8.Valid(passage) { // a cut has split a character
+		passage = bytes.ToValidUTF8(passage, nil)
+	}
+	snippet = strings.Join(strings.Fields(string(passage)), " ")
+	if from > 0 {
+		snippet = "…" + snippet
+	}
+	if to < len(text) {
+		snippet += "…"
+	}
+	return snippet, to-from < len(text)
+}
+
+// densest returns the first and the last match of the best span. Each term counts once in it.
+func (r *Ranking) densest(text []byte, span int) (first, last int) {
+	type match struct{ at, term int }
+	var window []match
+	var score, best float64
+	weights, counts := r.weights(), make([]int, len(r.counts))
+	s := splitter{wanted: &r.query.sieve, each: func(word []byte, at int) {
+		term := r.query.termOf(word)
+		if term < 0 {
+			return
+		}
+		if counts[term]++; counts[term] == 1 {
+			score += weights[term]
+		}
+		for window = append(window, match{at, term}); at-window[0].at > span; window = window[1:] {
+			if counts[window[0].term]--; counts[window[0].term] == 0 {
+				score -= weights[window[0].term]
+			}
+		}
+		if score > best*(1+1e-9) {
+			best, first, last = score, window[0].at, at
+		}
+	}}
+	s.split(text)
+	return first, last
+}
