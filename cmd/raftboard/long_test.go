@@ -39,10 +39,18 @@ func TestExamplesWorkWhenTheyArePasted(t *testing.T) {
 	}
 }
 
-func TestTheProgramOfTheGoPageWorksOffItsItems(t *testing.T) {
+func TestTheProgramsOfTheGoPageRun(t *testing.T) {
 	t.Parallel()
 	_, addr := launchNode(t)
-	program, path := strings.Join(blockLines(t, "docs/go.md", "go"), ""), filepath.Join(t.TempDir(), "main.go")
+	programs := strings.Split(strings.Join(blockLines(t, "docs/go.md", "go"), ""), "package main")[1:]
+	for i, want := range []string{"findings/db@1 The pool deadlocks.\n", "claims/a \"APPLE\"\nclaims/b \"BANANA\"\n"} {
+		runGoProgram(t, "package main"+programs[i], addr, want)
+	}
+}
+
+func runGoProgram(t *testing.T, program, addr, want string) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "main.go")
 	const dialed = `[]string{"127.0.0.1:8970"},`
 	if !strings.Contains(program, dialed) {
 		t.Fatalf("the program does not dial %s", dialed)
@@ -51,7 +59,7 @@ func TestTheProgramOfTheGoPageWorksOffItsItems(t *testing.T) {
 	if err := os.WriteFile(path, []byte(program), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.CommandContext(t.Context(), "go", "run", path).CombinedOutput(); err != nil || string(out) != "claims/a \"APPLE\"\nclaims/b \"BANANA\"\n" {
+	if out, err := exec.CommandContext(t.Context(), "go", "run", path).CombinedOutput(); err != nil || string(out) != want {
 		t.Errorf("%v:\n%s", err, out)
 	}
 }
@@ -119,6 +127,8 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/namespaces.md":      `created board apollo`,
 		"docs/steering.md":        `retried`,
 		"docs/queue-rules.md":     `resumed claims/fr-\*`,
+		"docs/search.md":          `append findings/db`,
+		"docs/triggers.md":        `done 1 `,
 		"docs/feed.md":            `posted claims/intro`,
 		"docs/provenance.md":      `invalidated findings/api@1`,
 		"docs/phases.md":          `defined analysis`,

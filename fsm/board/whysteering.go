@@ -121,6 +121,10 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.GetTimeLimitMs() > 0 {
 		rows = append(rows, WhyRow{What: "limit", EndsIn: max(1, state.TimeLimitEnd(l)-b.T()), About: "this attempt fails after " + span(l.TimeLimitMs)})
 	}
+	if e := inputOf(b, l); e.GetTriggered() {
+		cause := strings.TrimPrefix(e.Cites[0], "kv:")
+		rows = append(rows, WhyRow{What: "triggered", Who: e.Author, Since: e.WallMs, About: fmt.Sprintf("by %s, at depth %d%s", cause, e.Depth, quoted(e.Chain))})
+	}
 	if r := l.GetRetried(); r != nil {
 		row := WhyRow{What: "retried", Who: r.By, About: "it was put back" + quoted(r.Note)}
 		if r.ResultRef != "" {

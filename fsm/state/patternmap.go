@@ -16,7 +16,21 @@ type patternMap[V any] struct {
 type patternEnds struct{ prefix, suffix string }
 
 // endLengths counts the patterns whose ends are that long.
-type endLengths struct{ prefix, suffix, patterns int }
+type endLengths struct {
+	prefix, suffix, patterns int
+	marks                    [4]uint64 // a bit for the mark of each that was ever added, which spares most keys the lookup
+}
+
+// mark mixes the bytes in which patterns mostly differ.
+func (e patternEnds) mark() (m byte) {
+	if n := len(e.prefix); n > 0 {
+		m = e.prefix[n-1] + 31*e.prefix[n*3/4]
+	}
+	if n := len(e.suffix); n > 0 {
+		m += e.suffix[n-1] + 37*e.suffix[0]
+	}
+	return m
+}
 
 type patternValue[V any] struct {
 	pattern Pattern
@@ -75,8 +89,10 @@ func (m *patternMap[V]) remove(p Pattern) {
 func (m *patternMap[V]) count(ends patternEnds, n int) {
 	i := slices.IndexFunc(m.lengths, func(l endLengths) bool { return l.prefix == len(ends.prefix) && l.suffix == len(ends.suffix) })
 	if i < 0 {
-		m.lengths = append(m.lengths, endLengths{len(ends.prefix), len(ends.suffix), n})
-	} else if m.lengths[i].patterns += n; m.lengths[i].patterns == 0 {
+		i, m.lengths = len(m.lengths), append(m.lengths, endLengths{prefix: len(ends.prefix), suffix: len(ends.suffix)})
+	}
+	m.lengths[i].marks[ends.mark()/64] |= 1 << (ends.mark() % 64)
+	if m.lengths[i].patterns += n; m.lengths[i].patterns == 0 {
 		m.lengths = slices.Delete(m.lengths, i, i+1)
 	}
 }
@@ -84,11 +100,16 @@ func (m *patternMap[V]) count(ends patternEnds, n int) {
 // matching calls each for the patterns that match a key, in no fixed order. It returns how many lookups and
 // comparisons that took.
 func (m *patternMap[V]) matching(key string, each func(V)) (work int) {
-	for _, n := range m.lengths {
+	for i := range m.lengths {
+		n := &m.lengths[i]
 		if n.prefix+n.suffix > len(key) {
 			continue
 		}
-		candidates := m.byEnds[patternEnds{key[:n.prefix], key[len(key)-n.suffix:]}]
+		var candidates []patternValue[V]
+		ends := patternEnds{key[:n.prefix], key[len(key)-n.suffix:]}
+		if mark := ends.mark(); n.marks[mark/64]&(1<<(mark%64)) != 0 {
+			candidates = m.byEnds[ends]
+		}
 		work += 1 + len(candidates)
 		for _, one := range candidates {
 			if m.meter.spend(1); one.pattern.Match(key) {

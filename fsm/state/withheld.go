@@ -79,11 +79,14 @@ func WithheldInput(input []byte) []byte {
 	return append(head, `,"withheld":true}`...)
 }
 
-// HasOnlyValue tells that such an input has no reason, and so says no more than its cause.
-func HasOnlyValue(input []byte) bool {
+// HasCopiedReason tells that such an input says more than its cause does.
+func HasCopiedReason(input []byte) bool {
 	_, copied := splitInput(input)
-	return bytes.HasPrefix(copied, []byte(`,"value`))
+	return bytes.HasPrefix(copied, []byte(`,"reason":`))
 }
+
+// HasCopiedValue tells that its value is neither withheld nor omitted. The texts before the value have their quotes escaped.
+func HasCopiedValue(input []byte) bool { return bytes.Contains(input, []byte(`,"value":`)) }
 
 // For is the board as an actor may see it. It does not check that the actor may read a key at all.
 func (b *Board) For(a *boardpb.Actor) *Board {

@@ -240,6 +240,7 @@ var rules = []rule{
 		shell: "this key is written once; if it has no value yet: {set $key}", tool: "It is written once. If {bb_read} finds no value, call {bb_write}"},
 	{after: "wrong_mode", when: both(field("shared", "single"), verb("append", "bb_append")), step: "choose_key",
 		shell: "this key holds one value, and replacing one takes --if-version: {set $key}", tool: "Get its version with {bb_read}, then call {bb_write}"},
+	{after: "wrong_mode", when: field("post"), step: "choose_key"},
 	{after: "wrong_mode", step: "choose_key", shell: "{schema} shows what each namespace takes: append, set, or post and claim",
 		tool: "Choose another key; to see those in use, " + look},
 	{after: "exists is_directory path_conflict", step: "choose_key", tool: "Choose another name; to see those in use, " + look},

@@ -38,7 +38,7 @@ func (c *cluster) newOperations() (errs []error) {
 	commands := map[uint32]*boardpb.Command{
 		2: {Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/z-enqueued", Value: []byte("1"), DelayMs: 1}}}}},
 		3: {Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/z-limited", MaxAttempts: 2}}},
-		4: nil, // it only corrects rules, which the replay of logs guards
+		4: {Op: &boardpb.Command_TriggerAdd{TriggerAdd: &boardpb.TriggerAdd{Name: "z", On: "claims/z-*", Post: "claims/zz-", Existing: true}}},
 	}
 	for level := oldLevel() + 1; level <= fsm.MaxLevel; level++ {
 		command, listed := commands[level]

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"strings"
 
 	"raftboard/fsm/board"
@@ -65,9 +67,14 @@ type scan struct {
 	buffer  []byte
 	spent   int
 	stopped bool
+
+	landmarks []landmark
+	lastKey   string
 }
 
-func newScan(ctx context.Context, text string) *scan { return &scan{Ranking: rank.New(text), ctx: ctx} }
+func newScan(ctx context.Context, text string) *scan {
+	return &scan{Ranking: rank.New(text), ctx: ctx, landmarks: []landmark{{}}}
+}
 
 // spend counts the work on one record, and tells whether the search may go on.
 func (s *scan) spend(bytes int) bool {
@@ -100,20 +107,46 @@ func (s *scan) read(r record) bool {
 	return s.spend(len(text))
 }
 
-// fetch visits the records of some hits. It walks them again, which takes less memory than to keep every match.
-func (s *scan) fetch(hits []rank.Hit, walk func(each func(record) bool), each func(place int, r record)) {
-	places, id := make(map[int]int, len(hits)), 0
+// A landmark is the first record of a key, from which a walk can go on. The zero one is the start.
+type landmark struct {
+	id  int
+	key string
+}
+
+// landmarkEvery is how many records lie between two landmarks at least.
+const landmarkEvery = 256
+
+// noteLandmark is called for each record of a walk in the order of keys.
+func (s *scan) noteLandmark(key string) {
+	if key != s.lastKey && key != "" && s.Documents >= s.landmarks[len(s.landmarks)-1].id+landmarkEvery {
+		s.landmarks = append(s.landmarks, landmark{s.Documents, key})
+	}
+	s.lastKey = key
+}
+
+// fetch visits the records of some hits. It walks to each from a landmark, which takes less memory than to keep every match.
+func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record) bool), each func(place int, r record)) {
+	places := make(map[int]int, len(hits))
 	for place, hit := range hits {
 		places[hit.ID] = place
 	}
-	walk(func(r record) bool {
-		if place, wanted := places[id]; wanted {
-			each(place, r)
-			delete(places, id)
+	ids := slices.Sorted(maps.Keys(places))
+	for i, from := range s.landmarks {
+		isNear := func() bool {
+			return len(ids) > 0 && (i+1 == len(s.landmarks) || ids[0] < s.landmarks[i+1].id) && s.spend(0)
 		}
-		id++
-		return len(places) > 0 && s.spend(0)
-	})
+		if !isNear() {
+			continue
+		}
+		walkFrom(from.key, func(r record) bool {
+			if from.id == ids[0] {
+				each(places[ids[0]], r)
+				ids = ids[1:]
+			}
+			from.id++
+			return isNear()
+		})
+	}
 }
 
 func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.FindQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -126,7 +159,8 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 	if !b.Scope().Overlaps(pattern) {
 		return beyondScope
 	}
-	all.walk(func(r record) bool {
+	all.walk("", func(r record) bool {
+		s.noteLandmark(r.entry.GetKey())
 		more := s.read(r)
 		s.End(s.Matched() && (all.isInvalidated(r) || all.isSuperseded(r)))
 		return more

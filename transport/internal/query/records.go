@@ -32,10 +32,10 @@ func (s *records) has(surface boardpb.Surface) bool {
 	return board.Has(s.b.Settings(), surface) == nil && (surface == boardpb.Surface_SURFACE_KV || s.isEverything() && s.b.Scope() == nil)
 }
 
-func (s *records) walk(each func(record) bool) {
+func (s *records) walk(from string, each func(record) bool) {
 	more, prefix, e := true, s.pattern.Prefix(), new(boardpb.Entry)
 	if s.has(boardpb.Surface_SURFACE_KV) {
-		s.b.Keys(prefix, func(key string, k *state.Key) bool {
+		s.b.Keys(max(prefix, from), func(key string, k *state.Key) bool {
 			more = !k.Live() || !s.hasKey(key) || s.walkKey(key, k, e, each)
 			return more && strings.HasPrefix(key, prefix)
 		})
@@ -84,7 +84,7 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 		return false
 	}
 	cause, _ := state.ParseRef(e.Cites[0])
-	if cause.Kind != state.RefKey || !s.hasKey(cause.Key) || !state.HasOnlyValue(e.Value) {
+	if cause.Kind != state.RefKey || !s.hasKey(cause.Key) || state.HasCopiedReason(e.Value) {
 		return false
 	}
 	items := s.b.Key(cause.Key).Items(s.b.Schema().Find(cause.Key))

@@ -64,12 +64,12 @@ func (s *scan) ranker(b *state.Board, subscribe []string) view.Ranker {
 			pattern, _ := state.ParsePattern(text) // the view has checked it
 			subscribed[i] = &records{b: b, pattern: pattern}
 		}
-		walk := func(each func(record) bool) {
+		walk := func(_ string, each func(record) bool) {
 			entries(func(e *boardpb.Entry) bool {
 				return e.Triggered && slices.ContainsFunc(subscribed, func(in *records) bool { return in.isCopy(e) }) || each(record{entry: e})
 			})
 		}
-		walk(func(r record) bool {
+		walk("", func(r record) bool {
 			defer s.End(false)
 			return s.read(r)
 		})

@@ -8,8 +8,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-func isUpper(r rune) bool { return 'A' <= r && r <= 'Z' || r >= utf8.RuneSelf && unicode.IsUpper(r) }
-func isLower(r rune) bool { return 'a' <= r && r <= 'z' || r >= utf8.RuneSelf && unicode.IsLower(r) }
+func isUpper(r rune) bool      { return 'A' <= r && r <= 'Z' || r >= utf8.RuneSelf && unicode.IsUpper(r) }
+func isSmallASCII(r rune) bool { return 'a' <= r && r <= 'z' }
+func isLower(r rune) bool      { return isSmallASCII(r) || r >= utf8.RuneSelf && unicode.IsLower(r) }
 
 // hasNoSpaces tells the letters of scripts that do not put spaces around each word.
 func hasNoSpaces(r rune) bool {
@@ -78,9 +79,6 @@ func (s *splitter) character(run []byte, previous, from, to, at int) {
 var plainLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "þ", "th", "ı", "i", "ς", "σ")
 
 func (s *splitter) appendFolded(to []byte, r rune) []byte {
-	if r < utf8.RuneSelf {
-		return append(to, byte(r)|('a'-'A')) // digits have that bit already
-	}
 	folded, known := s.known[r]
 	if !known {
 		folded = plainLetters.Replace(strings.Map(func(r rune) rune {

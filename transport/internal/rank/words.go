@@ -1,6 +1,12 @@
 package rank
 
-import "unicode/utf8"
+import (
+	"math/bits"
+	"unicode/utf8"
+)
+
+// smallBit makes a capital of ASCII small. Digits have it already.
+const smallBit = 'a' - 'A'
 
 // The classes of bytes. Zero separates words.
 const (
@@ -63,33 +69,50 @@ func (s *splitter) emit(word []byte, at int) {
 }
 
 func (s *splitter) split(text []byte) {
-	for i := 0; i < len(text); i++ {
-		first := classes[text[i]]
-		if first == 0 {
-			continue
+	for at := 0; at < len(text); {
+		inWord, special := classify(text[at:])
+		next := at + windowBytes
+		if next < len(text) { // a word at the end may go on, so it begins the next window
+			cut := bits.LeadingZeros64(^inWord)
+			inWord, next = inWord&(1<<(windowBytes-cut)-1), next-cut
 		}
-		start, rest := i, uint8(lower)
-		for i++; i < len(text) && classes[text[i]] != 0; i++ {
-			rest |= classes[text[i]]
+		if next == at {
+			next = s.splitRun(text, at)
 		}
-		switch run := text[start:i]; {
-		case first|rest == lower:
-			if s.length++; s.wanted == nil || s.wanted[mesh(run)] { // most words end here, so this saves a call
-				s.each(run, start)
+		for inWord != 0 {
+			carried := inWord + inWord&-inWord // the first word's bits become one bit behind it
+			start, end := at+bits.TrailingZeros64(inWord), at+bits.TrailingZeros64(carried)
+			if special&inWord&^carried != 0 {
+				s.splitRun(text, start)
+			} else if s.length++; s.wanted == nil || s.wanted[mesh(text[start:end])] {
+				s.each(text[start:end], start)
 			}
-		case first == upper && rest == lower:
-			s.folded = append(append(s.folded[:0], run[0]+'a'-'A'), run[1:]...)
-			s.length++
-			s.emit(s.folded, start)
-		case (first|rest)&wide != 0:
-			s.splitUnicode(run, start)
-		default:
-			for _, c := range run {
-				s.letters = append(s.letters, rune(c))
-			}
-			s.endIdentifier(start)
+			inWord &= carried
 		}
+		at = next
 	}
+}
+
+// splitRun gives the words from one place up to the next separator of ASCII, and returns the place of that.
+func (s *splitter) splitRun(text []byte, start int) (end int) {
+	first, rest := classes[text[start]], uint8(lower)
+	for end = start + 1; end < len(text) && classes[text[end]] != 0; end++ {
+		rest |= classes[text[end]]
+	}
+	switch run := text[start:end]; {
+	case first <= upper && rest == lower:
+		s.folded = append(append(s.folded[:0], run[0]|smallBit), run[1:]...)
+		s.length++
+		s.emit(s.folded, start)
+	case (first|rest)&wide != 0:
+		s.splitUnicode(run, start)
+	default:
+		for _, c := range run {
+			s.letters = append(s.letters, rune(c))
+		}
+		s.endIdentifier(start)
+	}
+	return end
 }
 
 // endIdentifier gives the words of the letters that were gathered.
@@ -100,10 +123,12 @@ func (s *splitter) endIdentifier(at int) {
 	s.folded = s.folded[:0]
 	from, parts := 0, 0
 	for i, r := range s.letters {
-		if r != '_' {
+		if r >= utf8.RuneSelf {
 			s.folded = s.appendFolded(s.folded, r)
+		} else if r != '_' {
+			s.folded = append(s.folded, byte(r)|smallBit)
 		}
-		if len(s.folded) > from && (i+1 == len(s.letters) || r == '_' || beginsPart(s.letters, i+1)) {
+		if len(s.folded) > from && (i+1 == len(s.letters) || r == '_' || !isSmallASCII(s.letters[i+1]) && beginsPart(s.letters, i+1)) {
 			s.emit(s.folded[from:], at)
 			from, parts = len(s.folded), parts+1
 		}

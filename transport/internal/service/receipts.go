@@ -53,6 +53,7 @@ type shown struct {
 	version uint64
 	author  string
 	detect  bool // it was not sent: of a phase was asked whether a write would meet a conflict
+	copies  bool // it may be the input of a triggered item, which shows its cause too
 }
 
 // take notes what was sent to a reader. What it wrote itself is no read of another's.
@@ -176,6 +177,11 @@ func (s *Service) wasRead(b *state.Board, actor *boardpb.Actor, loop string, all
 	if len(all) == 0 || b == nil || b.Closed() {
 		return
 	}
+	for _, one := range all {
+		if one.copies {
+			all = append(all, showingCause(b.For(actor), one)...)
+		}
+	}
 	me := state.Principal(actor)
 	others := all[:0]
 	for _, one := range all {
@@ -214,7 +220,8 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 	case *wirepb.ReadResponse_Find:
 		for _, hit := range a.Find.Hits {
 			ref, _ := state.ParseRef(hit.Ref)
-			all = append(all, shown{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: hit.Author})
+			all = append(all, shown{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: hit.Author,
+				copies: hit.Kind == "input"})
 		}
 	case *wirepb.ReadResponse_Diff:
 		for _, d := range a.Diff.Items {
@@ -305,7 +312,7 @@ func showingResult(r *boardpb.Result, all []shown) []shown {
 		return append(all, showingPhase(id, &boardpb.PhaseData{Version: r.Version, Author: r.Author, Data: r.Value})...)
 	}
 	if len(r.Value) > 0 {
-		all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: r.Key}.String(), version: r.Version, author: r.Author})
+		all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: r.Key}.String(), version: r.Version, author: r.Author, copies: r.Depth > 0})
 	}
 	for _, p := range r.Previous {
 		all = append(all, shown{ref: state.Ref{Kind: state.RefLease, Key: r.Key}.String(), version: p.Generation, author: p.Owner})
@@ -359,10 +366,21 @@ func showingPhase(id string, d *boardpb.PhaseData) []shown {
 func showing(entries ...*boardpb.Entry) (all []shown) {
 	for _, e := range entries {
 		if e != nil && !e.Deleted && len(e.Value) > 0 {
-			all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author})
+			all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author, copies: e.Triggered})
 		}
 	}
 	return all
+}
+
+// showingCause is the record whose value stands in the input of a triggered item.
+func showingCause(b *state.Board, input shown) []shown {
+	ref, _ := state.ParseRef(input.ref)
+	e := b.EntryAt(ref.Key, input.version)
+	if !e.GetTriggered() || !state.HasCopiedValue(e.Value) {
+		return nil
+	}
+	ref, _ = state.ParseRef(e.Cites[0])
+	return []shown{{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: b.EntryByRef(e.Cites[0]).GetAuthor()}}
 }
 
 // showingMessages are messages that were sent with what they say.
