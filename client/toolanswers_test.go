@@ -48,7 +48,7 @@ func (u toolUser) call(tool, input, want string) string {
 
 func TestTheClientsToolsLeaveRoomForThoseOfTheGateway(t *testing.T) {
 	raw, err := json.Marshal(client.Tools())
-	if t.Log(len(raw)); err != nil || len(raw) > 8000 {
+	if t.Log(len(raw)); err != nil || len(raw) > 8700 {
 		t.Errorf("%d bytes, %v", len(raw), err)
 	}
 }

@@ -109,6 +109,7 @@ var toolFuncs = map[string]toolFunc{
 	"bb_read":         typed(bbRead),
 	"bb_write":        typed(bbWrite),
 	"bb_append":       typed(bbAppend),
+	"bb_search":       typed(bbSearch),
 	"mem_view":        typed(memView),
 	"mem_create":      typed(memCreate),
 	"mem_str_replace": typed(memStrReplace),
@@ -174,6 +175,7 @@ type listInput struct {
 
 type readInput struct {
 	Key        string
+	Trace      bool
 	FromLine   uint64 `json:"from_line"`
 	ToLine     uint64 `json:"to_line"`
 	FromByte   uint64 `json:"from_byte"`
@@ -197,10 +199,20 @@ const (
 	taskBytes  = 1 << 10
 )
 
+// searchInstead ends an answer that would lead a model through many pages.
+const searchInstead = "\nTo find something without reading all of this, call bb_search."
+
 func bbList(ctx context.Context, box toolbox, in listInput) (*Observation, error) {
 	text, err := modeltext.Fit(cmp.Or(in.Limit, listedKeys), 1, func(limit int) (string, error) {
 		answer, _, err := box.b.list(ctx, &wirepb.ListQuery{Prefix: &in.Prefix, After: in.After, Limit: uint32(limit),
 			Text: true, Nonce: randomHex(8)}, box.reading())
+		var entries uint64
+		for _, item := range answer.GetItems() {
+			entries += max(item.Count, 1)
+		}
+		if entries >= listedKeys || in.Limit == 0 && answer.GetNext() != "" {
+			return answer.GetText() + searchInstead, err
+		}
 		return answer.GetText(), err
 	})
 	if err != nil {
@@ -210,6 +222,16 @@ func bbList(ctx context.Context, box toolbox, in listInput) (*Observation, error
 }
 
 func bbRead(ctx context.Context, box toolbox, in readInput) (*Observation, error) {
+	switch {
+	case in.Trace:
+		return readTrace(ctx, box, in)
+	case strings.HasPrefix(in.Key, "msg:"):
+		return readMessage(ctx, box, in)
+	}
+	return readContent(ctx, box, in)
+}
+
+func readContent(ctx context.Context, box toolbox, in readInput) (*Observation, error) {
 	var answer *wirepb.ContentAnswer
 	var shown Read
 	plainKey := !strings.ContainsAny(in.Key, "@:")
@@ -228,10 +250,14 @@ func bbRead(ctx context.Context, box toolbox, in readInput) (*Observation, error
 	text, err := modeltext.Fit(min(cmp.Or(in.LimitBytes, readBytes), modeltext.MaxAnswer), 1, func(limit int) (_ string, err error) {
 		answer, shown, err = box.b.Content(ctx, &wirepb.ContentQuery{Key: in.Key, FromLine: in.FromLine, ToLine: in.ToLine,
 			FromByte: in.FromByte, ToByte: in.ToByte, LimitBytes: uint32(limit), Nonce: randomHex(8), Itemized: true}, box.reading())
+		page := answer.GetText()
 		if answer.GetExists() && answer.From == 0 && plainKey {
-			return answer.Text + aboutItem(), nil
+			page += aboutItem()
 		}
-		return answer.GetText(), err
+		if answer.GetTruncated() && answer.Count > 1 {
+			page += searchInstead
+		}
+		return page, err
 	})
 	if err != nil {
 		return nil, err

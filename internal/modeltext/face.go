@@ -10,7 +10,7 @@ type Face int
 
 // The faces.
 const (
-	GoClient Face = iota // the twelve tools of client.Tools; the host claims the work
+	GoClient Face = iota // the tools of client.Tools; the host claims the work
 	Tools                // those, and the gateway's tools for views, work, messages and locks
 	MCP                  // the same, which a host may load only on demand
 	CLI                  // shell commands

@@ -27,6 +27,12 @@ func Fit(size, least int, render func(size int) (string, error)) (string, error)
 	}
 }
 
+// Shrink is Fit for a text whose parts have all been read.
+func Shrink(size, least int, render func(size int) string) string {
+	text, _ := Fit(size, least, func(size int) (string, error) { return render(size), nil }) // it fails only if render does
+	return text
+}
+
 // FirstRows shortens a text with one fence to the rows that fit in an answer with a note, and at most so many.
 // Each row begins with start, which begins with a line break. It returns how many rows it kept, and of how many.
 func FirstRows(text, start string, most int) (short string, kept, all int) {
@@ -106,7 +112,7 @@ func Clip(tool, text string) string {
 }
 
 func runeStart(text string, at int) int {
-	for at > 0 && !utf8.RuneStart(text[at]) {
+	for at > 0 && at < len(text) && !utf8.RuneStart(text[at]) {
 		at--
 	}
 	return at

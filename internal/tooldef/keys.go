@@ -13,6 +13,8 @@ func keyTools() []Def {
 			"read again, merge, write again.", writeSchema()},
 		{"bb_append", kv, Adds, "Add an item to a list or a log of the board. It never conflicts and needs no version: prefer it to " +
 			"bb_write wherever items add up.", appendSchema()},
+		{"bb_search", kv, Reads, "Find what is known: ranks all findings, values, results, messages and files by your words, and shows the best passages. " +
+			"Call it first, before you work or answer a question.", searchSchema()},
 	}
 }
 
@@ -32,10 +34,17 @@ func listSchema() []byte {
 }
 
 func readSchema() []byte {
-	return objectSchema(`"key"`, `"key":{"type":"string","minLength":1,"maxLength":300,"description":"a key, or key@version"},`+
+	return objectSchema(`"key"`, `"key":{"type":"string","minLength":1,"maxLength":300,"description":"a key, or a ref from bb_search"},`+
+		`"trace":{"type":"boolean","description":"show what it cites and what cites it instead"},`+
 		`"from_line":{"minimum":1,`+positionSchema+`},"to_line":{"minimum":1,`+positionSchema+`},`+
 		`"from_byte":{"minimum":0,`+positionSchema+`},"to_byte":{"minimum":1,`+positionSchema+`},`+
 		`"limit_bytes":{"type":"integer","minimum":1,"maximum":262144}`)
+}
+
+func searchSchema() []byte {
+	return objectSchema(`"query"`, `"query":{"type":"string","minLength":1,"description":"plain words; any may match"},`+
+		`"in":{"type":"string","description":"only these keys, such as findings/*"},`+
+		`"limit":{"type":"integer","minimum":1,"maximum":50,"description":"default 5"},"offset":{"type":"integer","minimum":0,"maximum":1000000}`)
 }
 
 func writeSchema() []byte {

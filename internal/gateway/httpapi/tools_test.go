@@ -6,7 +6,7 @@ func TestARefusedToolCallIsAProblemWithTextForTheModel(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		basic, all := c.call(200, "GET /tools", "").column("tools", "name"), c.call(200, "GET /tools?toolsets=all", "").column("tools", "name")
-		if len(basic) != 21 || len(all) <= len(basic) {
+		if len(basic) != 22 || len(all) <= len(basic) {
 			t.Errorf("the default tools are %v, and all are %v", basic, all)
 		}
 		c.call(200, "POST /tools/bb_list", "")

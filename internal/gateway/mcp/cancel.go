@@ -16,7 +16,7 @@ import (
 
 const headerSessionID = "Mcp-Session-Id"
 
-// openWaits are the calls that wait at this node. Up to protocol 2025-11-25 a client cancels a call with a
+// openWaits are the calls that wait or search at this node. Up to protocol 2025-11-25 a client cancels a call with a
 // notification in another request, and may leave the first one open. The SDK serves each request alone, so
 // it would drop the notification, and the call would go on to claim an item for nobody.
 type openWaits struct {
@@ -56,6 +56,10 @@ func (o *openWaits) follow(w http.ResponseWriter, r *http.Request, s *session) (
 		var cancel context.CancelFunc
 		s.endWaits, cancel = context.WithCancel(s.endCalls)
 		return o.add(id, cancel)
+	case m.Method == "tools/call" && isRequestID(m.ID) && (m.Params.Name == "bb_search" || m.Params.Name == "bb_view"):
+		var cancel context.CancelFunc
+		s.endCalls, cancel = context.WithCancel(s.endCalls)
+		return o.add(id, cancel)
 	}
 	return func() {}
 }
@@ -71,7 +75,7 @@ func peekMessage(r *http.Request) (m clientMessage) {
 	body, _ := io.ReadAll(r.Body) // the gateway has it in memory
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	mentions := func(word string) bool { return bytes.Contains(body, []byte(word)) }
-	if !slices.ContainsFunc([]string{`wait"`, `cancelled"`, `initialize"`}, mentions) || json.Unmarshal(body, &m) != nil {
+	if !slices.ContainsFunc([]string{`wait"`, `bb_search"`, `about"`, `cancelled"`, `initialize"`}, mentions) || json.Unmarshal(body, &m) != nil {
 		return clientMessage{}
 	}
 	return m

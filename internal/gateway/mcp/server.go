@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -137,13 +138,13 @@ func describeTool(t toolset.Tool) *sdk.Tool {
 	tool := &sdk.Tool{Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, Annotations: &sdk.ToolAnnotations{
 		ReadOnlyHint: reads, IdempotentHint: reads, DestructiveHint: new(t.Effect == toolset.Replaces), OpenWorldHint: new(false)}}
 	switch t.Name {
-	case "bb_view", "bb_claim", "bb_finish": // Claude Code loads the others when the model searches for them
+	case "bb_search", "bb_view", "bb_claim", "bb_finish": // Claude Code loads the others when the model searches for them
 		tool.Meta = sdk.Meta{"anthropic/alwaysLoad": true}
 	}
 	return tool
 }
 
-// fitToBoard adds the instructions for the caller's board, and leaves out the tools that it has turned off.
+// fitToBoard adds the instructions for the caller's board, and lists the tools as that board offers them.
 func fitToBoard(set toolset.Set) sdk.Middleware {
 	return func(next sdk.MethodHandler) sdk.MethodHandler {
 		return func(ctx context.Context, method string, req sdk.Request) (sdk.Result, error) {
@@ -157,10 +158,11 @@ func fitToBoard(set toolset.Set) sdk.Middleware {
 			case *sdk.DiscoverResult:
 				result.Instructions = s.instructions(ctx)
 			case *sdk.ListToolsResult:
-				offered := set.OfferedBy(s.settings(ctx))
-				result.Tools = slices.DeleteFunc(result.Tools, func(listed *sdk.Tool) bool {
-					return !slices.ContainsFunc(offered, func(t toolset.Tool) bool { return t.Name == listed.Name })
-				})
+				result.Tools = []*sdk.Tool{}
+				for _, t := range set.OfferedBy(s.settings(ctx)) {
+					result.Tools = append(result.Tools, describeTool(t))
+				}
+				slices.SortFunc(result.Tools, func(a, b *sdk.Tool) int { return strings.Compare(a.Name, b.Name) })
 			}
 			return result, nil
 		}

@@ -25,6 +25,8 @@ type Tool struct {
 	surface boardpb.Surface
 	toolset toolsets // 0: a default tool
 	run     func(context.Context, *Agent, []byte) (*client.Observation, error)
+
+	withoutItems *Tool // what a board without leases offers in its place
 }
 
 // Catalog holds every tool. Build it once: it is safe for concurrent use.
@@ -94,7 +96,13 @@ func (s Set) Tools() []Tool { return s.OfferedBy(nil) }
 
 // OfferedBy lists the set without the tools of features that a board has turned off.
 func (s Set) OfferedBy(settings *boardpb.BoardSettings) []Tool {
-	return slices.DeleteFunc(slices.Clone(s.catalog.tools), func(t Tool) bool {
+	tools := slices.Clone(s.catalog.tools)
+	for i, t := range tools {
+		if t.withoutItems != nil && slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_LEASE) {
+			tools[i] = *t.withoutItems
+		}
+	}
+	return slices.DeleteFunc(tools, func(t Tool) bool {
 		// A board without keys offers no bb_ tool for messages either, and leaves those to the toolset transcript.
 		needsKeys := t.surface == boardpb.Surface_SURFACE_TRANSCRIPT && t.toolset == 0
 		return slices.Contains(settings.GetWithout(), t.surface) || needsKeys && slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) ||

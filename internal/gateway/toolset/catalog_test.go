@@ -26,8 +26,8 @@ func TestTheDefaultToolsFitTheirBudget(t *testing.T) {
 		size += len(tool.Name) + len(tool.Description) + len(tool.InputSchema)
 	}
 	t.Logf("%d tools and the instructions take %d bytes", len(tools), size)
-	if len(tools) != 21 || size > 15_000 {
-		t.Error("want 21 tools within 15,000 bytes")
+	if len(tools) != 22 || size > 16_000 {
+		t.Error("want 22 tools within 16,000 bytes")
 	}
 }
 

@@ -20,7 +20,7 @@ func finishTool() Tool {
 			{"action", oneOf("complete", "fail", "park", "release", "save", "extend"), ""},
 			{"content", aString, "the result, reason or partial work"},
 			{"results_key", aString, "optional: the key to store content in"},
-			{"cites", aList, ""},
+			{"cites", aList, "what it rests on, as key@version"},
 			{"retry_after", `{"type":"number","minimum":0,"maximum":86400}`, "seconds, with fail or release"},
 			{"ttl", aTTL, ""},
 		}, finish)

@@ -14,13 +14,13 @@ import (
 )
 
 func steerTool() Tool {
-	return define("bb_steer", Replaces, "Change posted items. cancel withdraws them, even from a holder. retry sends done, parked or cancelled ones "+
+	tool := define("bb_steer", Replaces, "Change posted items, or invalidate findings. cancel withdraws items, even from a holder. retry sends done, parked or cancelled ones "+
 		"back to be redone, with your note. edit replaces the given fields, as in bb_post, of items that nobody holds. "+
-		"For a pattern, open keeps workers waiting for more items until finish, and pause stops new claims until resume.",
+		"For a pattern, open keeps workers waiting for more items until finish, and pause stops new claims until resume. "+aboutInvalidate,
 		2, []param{
-			{"action", oneOf("cancel", "retry", "edit", "open", "finish", "pause", "resume"), ""},
+			{"action", oneOf("cancel", "retry", "edit", "open", "finish", "pause", "resume", "invalidate"), ""},
 			{"keys", aList, "or one pattern, such as claims/*"},
-			{"note", aString, "for the worker, with cancel or retry"},
+			{"note", aString, "why, with cancel, retry or invalidate"},
 			{"dependents", aFlag, "also cancel the items that need them"},
 			{"status", aString, "only items of this status"},
 			{"text", aString, ""},
@@ -29,6 +29,8 @@ func steerTool() Tool {
 			{"priority", anInteger, ""},
 			{"for", aString, "empty: anybody"},
 		}, steer)
+	tool.withoutItems = &on(boardpb.Surface_SURFACE_KV, invalidateTool())[0]
+	return tool
 }
 
 type steerInput struct {
@@ -42,13 +44,12 @@ type steerInput struct {
 
 // check refuses what the action would drop. It lets empty values pass, with which some hosts fill every field.
 func (in steerInput) check() error {
-	edits := in.Text != "" || filled(in.Needs) || filled(in.After) || in.Priority != nil && *in.Priority != 0 || in.For != nil && *in.For != ""
 	switch {
 	case len(in.Keys) == 0 || slices.Contains(in.Keys, ""):
 		return badInput("keys must name items, or one pattern such as claims/*")
 	case len(in.Keys) > 1 && (in.ofQueue() || slices.ContainsFunc(in.Keys, isPattern)):
 		return badInput("a pattern must stand alone in keys, and a queue is one pattern")
-	case edits && in.Action != "edit":
+	case in.edits() && in.Action != "edit":
 		return badInput("text, needs, after, priority and for go only with the action edit; %s takes its reason in note", in.Action)
 	case in.withDependents() && in.Action != "cancel":
 		return badInput("dependents goes only with the action cancel")
@@ -56,6 +57,10 @@ func (in steerInput) check() error {
 		return badInput("the action %s takes no status", in.Action)
 	}
 	return nil
+}
+
+func (in steerInput) edits() bool {
+	return in.Text != "" || filled(in.Needs) || filled(in.After) || in.Priority != nil && *in.Priority != 0 || in.For != nil && *in.For != ""
 }
 
 func (in steerInput) withDependents() bool { return in.Dependents != nil && *in.Dependents }
@@ -87,6 +92,9 @@ func (in steerInput) selection() (client.Selection, error) {
 }
 
 func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, error) {
+	if in.Action == "invalidate" {
+		return invalidate(ctx, a, in)
+	}
 	if err := in.check(); err != nil {
 		return nil, err
 	}

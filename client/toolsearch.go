@@ -1,0 +1,40 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+// defaultHits keeps the answer of bb_search near 3 KB, so that a model can afford a second try.
+const defaultHits = 5
+
+type searchInput struct {
+	Query, In     string
+	Limit, Offset uint32
+}
+
+func bbSearch(ctx context.Context, box toolbox, in searchInput) (*Observation, error) {
+	q := &wirepb.FindQuery{Text: in.Query, Pattern: in.In, Limit: cmp.Or(in.Limit, defaultHits), Offset: in.Offset}
+	if strings.HasSuffix(q.Pattern, "/") {
+		q.Pattern += "**"
+	}
+	found, _, err := box.b.Find(ctx, q, box.reading())
+	// A model writes "findings" for all that is below it, as bb_list has taught it.
+	noSuchKey := err == nil && found.GetSearched() == 0 || CodeOf(err) == boardpb.Code_CODE_UNDECLARED_NAMESPACE || CodeOf(err) == boardpb.Code_CODE_FORBIDDEN
+	if noSuchKey && q.Pattern != "" && !strings.Contains(q.Pattern, "*") {
+		q.Pattern += "/**"
+		below, _, failed := box.b.Find(ctx, q, box.reading())
+		if code := CodeOf(failed); code != boardpb.Code_CODE_UNDECLARED_NAMESPACE && code != boardpb.Code_CODE_FORBIDDEN {
+			found, err = below, failed
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Observation{Outcome: "ok", Text: modeltext.Hits(q, found)}, nil
+}
