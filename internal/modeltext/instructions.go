@@ -15,6 +15,10 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 	if name != "" {
 		lines = append(lines, "You are "+name+".")
 	}
+	if b.has(boardpb.Surface_SURFACE_KV) {
+		uses = append(uses, "first find what they know with bb_search", "record what they should know with bb_append")
+		lines = append(lines, "bb_view shows the plan.")
+	}
 	if b.hasItems() {
 		uses = append(uses, "take work with bb_claim and end it with bb_finish")
 		lines = append(lines, `To take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`,
@@ -22,9 +26,6 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 	}
 	if b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && b.has(boardpb.Surface_SURFACE_KV) {
 		lines = append(lines, `Write to agents, or ask "human", with bb_send.`)
-	}
-	if b.has(boardpb.Surface_SURFACE_KV) {
-		uses = append(uses, "see their plan and findings with bb_view")
 	}
 	if b.has(boardpb.Surface_SURFACE_FILE) {
 		lines = append(lines, versionRule)

@@ -14,12 +14,15 @@ import (
 
 var (
 	faces        = []modeltext.Face{modeltext.GoClient, modeltext.Tools, modeltext.MCP, modeltext.CLI}
-	gatewayTools = regexp.MustCompile(`bb_(view|claim|finish)`)
+	gatewayTools = regexp.MustCompile(`bb_(view|claim|finish|steer)`)
 )
 
 func TestThePromptOfTheDefaultBoardIsComplete(t *testing.T) {
 	for _, face := range faces {
 		text := modeltext.Prompt(face, "default", state.DefaultSettings())
+		if !regexp.MustCompile(`(?s)Search first.*(bb_|raftboard )search.*Record what others should know`).MatchString(text) {
+			t.Errorf("face %d is not told to search and to record:\n%s", face, text)
+		}
 		if strings.Contains(text, "left out") || strings.Contains(text, "raftboard ") != (face == modeltext.CLI) ||
 			gatewayTools.MatchString(text) != (face == modeltext.Tools || face == modeltext.MCP) {
 			t.Errorf("face %d lacks keys, or names calls of another face:\n%s", face, text)
@@ -60,7 +63,7 @@ func TestAPromptNamesNothingThatTheBoardLacks(t *testing.T) {
 	for surface, calls := range map[boardpb.Surface]string{
 		boardpb.Surface_SURFACE_FILE:  `mem_|raftboard (files|wait)`,
 		boardpb.Surface_SURFACE_LEASE: `bb_claim|bb_finish|for.claim|raftboard (claim|post|complete)`,
-		boardpb.Surface_SURFACE_KV:    `bb_(list|read|write|append)|kv:|raftboard (list|view|set|append|post)`,
+		boardpb.Surface_SURFACE_KV:    `bb_(search|list|read|write|append)|kv:|raftboard (search|list|view|set|append|post)`,
 	} {
 		settings := state.DefaultSettings()
 		settings.Without = []boardpb.Surface{surface}

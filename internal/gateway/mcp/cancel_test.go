@@ -45,3 +45,22 @@ func TestACancelledClaimLeavesTheLineAndOtherSessionsStayInIt(t *testing.T) {
 		wantText(t, <-answers[1], `claimed claims/a \(generation 1, attempt 1`)
 	})
 }
+
+func TestACancelledSearchEndsAtOnce(t *testing.T) {
+	t.Parallel()
+	gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
+		must(c.Dial("lead").Board("").Append(t.Context(), "facts/a", []byte(`"pool"`), client.AppendOptions{}))
+		follower := c.Follower()
+		// A search takes no virtual time, so a slow link to the leader keeps it under way.
+		c.Net.SetShape(c.Members[follower].Host, c.Members[c.Leader()].Host, clustertest.Shape{Delay: roundTrip})
+		for tool, input := range map[string]string{"bb_search": `{"query":"pool"}`, "bb_view": `{"about":"pool"}`} {
+			answer, began := make(chan string), time.Now()
+			go func() { answer <- post(t.Context(), c, c.URL(follower)+"/mcp", "", tool, input) }()
+			time.Sleep(roundTrip / 4)
+			postMessage(t.Context(), c, c.URL(follower)+"/mcp", "", `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":1}}`)
+			if wantText(t, <-answer, `"isError":true`); time.Since(began) >= roundTrip {
+				t.Errorf("%s ended after %v", tool, time.Since(began))
+			}
+		}
+	})
+}

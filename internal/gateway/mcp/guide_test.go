@@ -21,7 +21,7 @@ func TestTheFirstAnswerOfASessionExplainsTheBoard(t *testing.T) {
 		bridge, _ := startBridge(t, c, "")
 		for _, h := range []host{bridge, connect(t, &sdk.StreamableClientTransport{Endpoint: c.URL(0) + "/mcp", HTTPClient: c.HTTP})} {
 			first, _, _ := strings.Cut(h.InitializeResult().Instructions, "\n")
-			if wantText(t, first, `other agents.*bb_claim.*bb_finish.*bb_view\.$`); len(first) > 200 || len(h.InitializeResult().Instructions) > 700 {
+			if wantText(t, first, `other agents.*bb_search.*bb_append.*bb_claim.*bb_finish\.$`); len(first) > 200 || len(h.InitializeResult().Instructions) > 700 {
 				t.Errorf("the instructions are long: %s", h.InitializeResult().Instructions)
 			}
 			must(h.ReadResource(t.Context(), &sdk.ReadResourceParams{URI: "raftboard://keys"}))

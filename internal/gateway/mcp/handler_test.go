@@ -62,7 +62,11 @@ func request(id int, tool, input string) string {
 
 // post calls a tool as a client of the older protocol does, and returns the status and the body.
 func post(ctx context.Context, c *gatewaytest.Cluster, url, key, tool, input string) string {
-	r := must(http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(request(1, tool, input))))
+	return postMessage(ctx, c, url, key, request(1, tool, input))
+}
+
+func postMessage(ctx context.Context, c *gatewaytest.Cluster, url, key, message string) string {
+	r := must(http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(message)))
 	r.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json, text/event-stream"},
 		"Raftboard-Agent": {"ann"}, "Idempotency-Key": {key}}
 	response, err := c.HTTP.Do(r)
@@ -94,7 +98,7 @@ func TestTheServerDescribesTheCallersBoard(t *testing.T) {
 				t.Errorf("%s: %+v", tool.Name, hints)
 			}
 		}
-		if len(list.Tools) != 16 || loaded != 3 || list.CacheScope != "private" || list.TTLMs != 0 {
+		if len(list.Tools) != 17 || loaded != 4 || list.CacheScope != "private" || list.TTLMs != 0 {
 			t.Errorf("%d tools, %d always loaded, cached as %+v", len(list.Tools), loaded, list.Cacheable)
 		}
 

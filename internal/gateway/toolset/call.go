@@ -36,7 +36,11 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 		return &client.Observation{Outcome: "bad_request",
 			Text: fmt.Sprintf("bad_request: no tool is called %.64q; there are %s. Call one of them", name, strings.Join(known, ", "))}, nil
 	}
-	seen, err := c.tools[i].run(ctx, a, input)
+	var seen *client.Observation
+	ctx, err := a.underItem(ctx, name)
+	if err == nil {
+		seen, err = c.tools[i].run(ctx, a, input)
+	}
 	if refused, is := errors.AsType[*client.Error](err); is && !forHost(refused.Result) {
 		seen, err = a.board().ToolRefusal(ctx, name, refused.Result), nil
 	} else if is {

@@ -79,6 +79,7 @@ func describeGrants(a *Agent, grants []lease.Grant) (*client.Observation, error)
 	heads := make([]string, len(grants))
 	next := "To save partial work, and when you are done, call bb_finish with the lease."
 	for i, g := range grants {
+		a.Depths.note(g.Result.Depth)
 		lead := "claimed"
 		if g.Result.Renewed {
 			// A subagent shares its parent's session, and so would be granted its parent's item.
@@ -96,7 +97,7 @@ func describeGrants(a *Agent, grants []lease.Grant) (*client.Observation, error)
 		for i, g := range grants {
 			out.add("%s", heads[i])
 			if details := describeGrant(g, room); len(details) > 0 {
-				out.add("%s", modeltext.Fence(details.String()))
+				out.add("%s", modeltext.FenceItem(g.Input, details.String()))
 			}
 		}
 		return out.String() + "\n" + next, nil
@@ -114,7 +115,7 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 		end := runeStart(input, room)
 		out.add("input:\n%s", indent(input[:end]))
 		if end < len(input) {
-			out.add("(the first %d of %d bytes; bb_read %s@%d has all)", end, len(input), g.Handle.Key, cmp.Or(r.PostedVersion, r.Version))
+			out.add("(the first %d of %d bytes; bb_read %s@%d has all of your input)", end, len(input), g.Handle.Key, cmp.Or(r.PostedVersion, r.Version))
 		}
 	}
 	if r.PostedVersion != 0 {

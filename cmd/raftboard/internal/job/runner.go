@@ -30,8 +30,9 @@ type Runner struct {
 	Text  bool // the output is text even if it looks like JSON
 	Guard *Guard
 
-	RequireFinish bool // the command completes its item itself, so its output is only logged
-	Prompt        bool // the input is text that is passed on as it is, and not an item's value
+	RequireFinish bool   // the command completes its item itself, so its output is only logged
+	Prompt        bool   // the input is text that is passed on as it is, and not an item's value
+	Instruction   string // the user's words for that prompt
 }
 
 // Run gives the command an item's value on its standard input, and returns the result that its

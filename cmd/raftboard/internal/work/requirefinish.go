@@ -27,9 +27,9 @@ func isAgentHost(path string) bool {
 }
 
 // promptFor is what an agent reads instead of the bare item.
-func promptFor(held *client.Lease, input []byte) []byte {
-	return []byte(toolset.ItemPrompt(lease.Grant{Handle: handleOf(held), Input: input, Attempt: held.Attempt(),
-		Result: &boardpb.Result{Retried: held.Retried(), Needs: held.Needs(), Previous: held.Previous()}}))
+func promptFor(ctx context.Context, held *client.Lease, input []byte, instruction string) []byte {
+	return []byte(toolset.ItemPrompt(ctx, held.Loop().Board(), lease.Grant{Handle: handleOf(held), Input: input, Attempt: held.Attempt(),
+		Result: &boardpb.Result{Retried: held.Retried(), Needs: held.Needs(), Previous: held.Previous()}}, instruction))
 }
 
 func handleOf(held *client.Lease) lease.Handle {

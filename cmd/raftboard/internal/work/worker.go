@@ -43,7 +43,8 @@ CMD and its children are stopped if the item is cancelled, or if --time-limit is
 
 For one coding agent on each item: raftboard work 'claims/*' --require-finish -- claude -p
 The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
-only logged, and an exit without a completion fails the attempt.
+only logged, and an exit without a completion fails the attempt. The item of a trigger only reports
+an event, so say with --instruction what the agent should do about it.
 
 With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
@@ -60,6 +61,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
+  RAFTBOARD_DEPTH                        how many triggers in a row led to the item
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
   RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited`,
@@ -85,11 +87,13 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				}
 			}
 			if !c.Flags().Changed("prompt") {
-				runner.Prompt = runner.RequireFinish && isAgentHost(args[1])
+				runner.Prompt = runner.RequireFinish && (isAgentHost(args[1]) || runner.Instruction != "")
 			}
 			switch {
 			case runner.Prompt && !runner.RequireFinish:
 				return exitcode.Usagef("add --require-finish", "--prompt tells an agent to complete its item itself")
+			case runner.Instruction != "" && !runner.Prompt:
+				return exitcode.Usagef("give --require-finish, and leave --prompt on", "--instruction is a part of an agent's prompt")
 			case runner.Text && runner.RequireFinish:
 				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
 			}
@@ -128,6 +132,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().BoolVar(&runner.RequireFinish, "require-finish", false, requireFinishUsage)
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
 		"with --require-finish, put a prompt with the item on stdin (default: if CMD is claude, codex, gemini or opencode)")
+	c.Flags().StringVar(&runner.Instruction, "instruction", "", "with --require-finish, put this `text` into each item's prompt; it implies --prompt")
 	return c
 }
 
@@ -251,7 +256,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, erro
 	}
 	defer cleanUp()
 	if w.runner.Prompt {
-		input = promptFor(lease, input)
+		input = promptFor(ctx, lease, input, w.runner.Instruction)
 	}
 	result, err := w.runner.Run(ctx, input, env, func(line string) { w.display.say("[" + lease.Key() + "] " + line) })
 	return result, w.explain(lease, err)

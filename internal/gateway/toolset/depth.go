@@ -1,0 +1,112 @@
+package toolset
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/inprocess"
+)
+
+// A circle of triggers ends only if each write inherits the depth of the item that its writer works on. The board infers
+// that item from the writer's loop. Two kinds of writes must name it: posts and edits, which run outside the loop, and
+// those of a worker's agent, which may come after bb_finish. An item of depth 0 is never named, because a cluster below
+// feature level 4 would refuse that.
+
+// depthSample is how many items of a loop are looked at, as on the board.
+const depthSample = 16
+
+// Depths spares a bridge the reads that find the depth of its work. It suits only an agent whose loop nobody else claims in.
+type Depths struct {
+	deep     atomic.Bool // triggers have led to an item that the agent got
+	itemRead atomic.Bool // deep is known for Agent.Item
+}
+
+func (d *Depths) note(depth uint32) {
+	if d != nil && depth > 0 {
+		d.deep.Store(true)
+	}
+}
+
+// underItem returns the context for the writes of a tool.
+func (a *Agent) underItem(ctx context.Context, tool string) (_ context.Context, err error) {
+	var key string
+	switch outsideLoop := tool == "bb_post" || tool == "bb_steer"; {
+	case a.Item != nil && (outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)):
+		key, err = a.ownItemIfDeep(inprocess.Patient(ctx))
+	case outsideLoop && (a.Depths == nil || a.Depths.deep.Load()):
+		key, err = a.heldItemIfDeep(inprocess.Patient(ctx))
+	}
+	if key == "" {
+		return ctx, err
+	}
+	return client.UnderItem(ctx, key), nil
+}
+
+func (a *Agent) ownItemIfDeep(ctx context.Context) (string, error) {
+	known := a.Depths
+	if known == nil {
+		known = &Depths{}
+	}
+	if !known.itemRead.Load() {
+		row, err := a.item(ctx, a.Item.Key)
+		if err != nil {
+			return "", unlessUnreadable(err)
+		}
+		depth, err := a.depthOf(ctx, row.GetLease())
+		if err != nil {
+			return "", err
+		}
+		known.note(depth)
+		known.itemRead.Store(true)
+	}
+	if !known.deep.Load() {
+		return "", nil
+	}
+	return a.Item.Key, nil
+}
+
+// heldItemIfDeep chooses the shallowest of the loop's items, as the board does.
+func (a *Agent) heldItemIfDeep(ctx context.Context) (string, error) {
+	loop := a.loopID(ctx)
+	if loop == "" {
+		return "", nil
+	}
+	status, _, err := a.board().LoopStatus(ctx, loop, client.ReadOptions{})
+	items := slices.DeleteFunc(slices.Clone(status.GetLeases()), func(l *boardpb.Lease) bool { return !l.Posted })
+	if len(items) == 0 {
+		return "", unlessUnreadable(err)
+	}
+	depths := make([]uint32, min(len(items), depthSample))
+	if err := concurrent.Each(len(depths), a.atOnce(), func(i int) (err error) {
+		depths[i], err = a.depthOf(ctx, items[i])
+		return err
+	}); err != nil || slices.Min(depths) == 0 {
+		return "", err
+	}
+	return items[slices.Index(depths, slices.Min(depths))].Key, nil
+}
+
+func (a *Agent) depthOf(ctx context.Context, item *boardpb.Lease) (uint32, error) {
+	if item.GetPostedVersion() == 0 {
+		return 0, nil
+	}
+	input, _, err := a.board().History(ctx, item.Key, 1, item.PostedVersion+1, client.ReadOptions{})
+	if len(input.GetEntries()) == 0 {
+		return 0, unlessUnreadable(err)
+	}
+	return input.Entries[0].Depth, nil
+}
+
+// unlessUnreadable lets a write go on if its loop or item is gone or hidden, because no retry would find the depth.
+func unlessUnreadable(err error) error {
+	switch client.CodeOf(err) {
+	case boardpb.Code_CODE_NOT_FOUND, boardpb.Code_CODE_COMPACTED, boardpb.Code_CODE_LOOP_ENDED, boardpb.Code_CODE_FORBIDDEN,
+		boardpb.Code_CODE_UNDECLARED_NAMESPACE, boardpb.Code_CODE_WRONG_MODE:
+		return nil
+	}
+	return err
+}
