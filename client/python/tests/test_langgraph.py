@@ -90,13 +90,40 @@ def test_a_strict_store_reports_lost_updates(store, bob):
     assert store.list_namespaces() == []
 
 
-def test_an_index_and_a_query_are_ignored_and_expiry_is_refused(store):
+def test_an_index_is_ignored_and_expiry_is_refused(store):
     store.put(("a",), "k", {"text": "dogs"}, index=["text"])
     asyncio.run(store.aput(("a",), "l", {"text": "mice"}, index=False))
-    with pytest.warns(UserWarning, match="ignores query"):
-        assert [item.key for item in store.search(("a",), query="cats", filter={"text": "dogs"})] == ["k"]
+    assert [item.key for item in store.search(("a",), query="cats", filter={"text": "dogs"})] == ["k"]
     with pytest.raises(NotImplementedError, match="expire"):
         store.batch([PutOp(("a",), "k", {}, ttl=1)])
+
+
+def test_a_query_orders_the_items_and_removes_none(store, monkeypatch):
+    monkeypatch.setattr("raftboard.langgraph.MAX_HITS", 2)
+    for n in range(7):
+        store.put(("a",), f"k{n}", {"text": "cats " * n + "dogs " * (7 - n), "odd": n % 2})
+    store.put(("b",), "elsewhere", {"text": "cats"})
+    items = store.search(("a",), query="Which cat?")
+    assert [item.key for item in items] == ["k6", "k5", "k4", "k3", "k2", "k1", "k0"]
+    assert items[0].score > items[5].score > 0 and items[6].score is None
+    even = [(item.key, item.score) for item in items[::2]]
+    for offset in range(5):
+        page = asyncio.run(store.asearch(("a",), query="Which cat?", filter={"odd": 0}, offset=offset, limit=2))
+        assert [(item.key, item.score) for item in page] == even[offset : offset + 2]
+    for query in " ", "?", "\0\x1b\ud800":
+        assert store.search(("a",), query=query)[0].key == "k0"
+    with pytest.warns(UserWarning, match="first 4096 bytes"):
+        assert store.search(("a",), query="cats\n" + "é" * 9000)[0].key == "k6"
+
+
+def test_a_node_without_search_leaves_the_order_as_it_is(store, relay):
+    for key in "dogs", "cats":
+        store.put(("a",), key, {})
+    problem = b'{"code":"bad_request","status":404,"field":"path","message":"no such route"}'
+    head = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n"
+    relay.own_answers, relay.own_answers_for = [head % len(problem) + problem], b"/find?"
+    with pytest.warns(UserWarning, match=r"ignores query.*0\.4\.0"):
+        assert [item.key for item in RaftboardStore(relay.board).search(("a",), query="cats")] == ["dogs", "cats"]
 
 
 def test_graphs_share_their_memory(store, bob):

@@ -43,15 +43,16 @@ def git_url(folder):
 
 
 @pytest.mark.parametrize("source", [wheel_from_sdist, git_url])
-def test_it_installs_without_an_index_and_runs_the_first_example_of_the_manual(source, tmp_path, options):
+def test_it_installs_without_an_index_and_runs_the_first_examples_of_the_manual(source, tmp_path, options):
     site = tmp_path / "site"
     run(*PIP, "install", "--no-index", "--target", site, source(tmp_path))
     assert (site / "raftboard/py.typed").exists()
     page = (ROOT / "docs/python.md").read_text()
-    code, output = re.search(r"```python\n(.*?)```.*?```text\n(.*?)```", page, re.DOTALL).groups()
+    examples = re.findall(r"```python\n([^`]*)```\n```text\n([^`]*)```", page.partition("## Connect")[0])
+    assert len(examples) == 3
     variables = {"RAFTBOARD_URL": options["url"], "RAFTBOARD_BOARD": options["board"], "RAFTBOARD_TIMEOUT": "1m"}
-    # -S leaves only the standard library beside the package.
-    assert run(sys.executable, "-S", "-c", code, cwd=tmp_path, PYTHONPATH=str(site), **variables) == output
+    for code, output in examples:  # -S leaves only the standard library beside the package.
+        assert run(sys.executable, "-S", "-c", code, cwd=tmp_path, PYTHONPATH=str(site), **variables) == output
 
 
 def test_a_python_that_is_too_old_gets_a_sentence_and_no_traceback():

@@ -21,6 +21,9 @@ def blocking(board: Board) -> None:
     assert_type(board.ask("human", "May I?"), Message | None)
     assert_type(board.cancel("claims/*", reason="wrong prompt"), Steered)
     assert_type(board.limit_queue("claims/*", rate="100/m"), list[Rule])
+    assert_type([hit.score for hit in board.search("deadlock")], list[float])
+    assert_type(board.trace("draft").record, Entry)
+    board.add_trigger("verify", on="findings/*", post="claims/", event="written")  # type: ignore[arg-type]
     board.set("draft", 1, if_version="1")  # type: ignore[arg-type]
 
 

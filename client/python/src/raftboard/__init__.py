@@ -28,7 +28,10 @@ from ._records import (
 )
 from ._results import Removed
 from ._rules import Rate, Rule
+from ._search import Hit, Hits
 from ._steering import Steered
+from ._trace import Citation, Trace
+from ._triggers import Trigger, TriggerChange
 from ._watch import AsyncWatch
 from ._worker import Stuck, WorkSummary
 
@@ -44,6 +47,7 @@ __all__ = [
     "Bid",
     "Bids",
     "Board",
+    "Citation",
     "ConflictCheck",
     "DigestPlan",
     "Entry",
@@ -52,6 +56,8 @@ __all__ = [
     "Expert",
     "Forbidden",
     "Gone",
+    "Hit",
+    "Hits",
     "Invalidation",
     "Item",
     "ItemResult",
@@ -83,6 +89,9 @@ __all__ = [
     "Steered",
     "StopWork",
     "Stuck",
+    "Trace",
+    "Trigger",
+    "TriggerChange",
     "Unavailable",
     "UnknownOutcome",
     "Unlocked",

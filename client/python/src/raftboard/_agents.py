@@ -5,18 +5,22 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._client import Client
 from ._errors import Error, NotFound
 from ._records import Object, Result, SharedFile, encode
+from ._search import SearchCalls
 from ._session import Request, get, post
 
 LONGEST_TOOL_WAIT = 3600.0
 
 
-class AgentCalls(Client):
-    async def view(self, *patterns: str, pin: Sequence[str] = (), limit_tokens: int | None = None) -> str:
-        """Return what others wrote, as fenced text that fits a budget of tokens."""
-        return str((await self._send(get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens)))["text"])
+class AgentCalls(SearchCalls):
+    async def view(self, *patterns: str, pin: Sequence[str] = (), limit_tokens: int | None = None, about: str | None = None) -> str:
+        """Return what others wrote, as fenced text that fits a budget of tokens.
+
+        With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
+        """
+        request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None)
+        return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
 
     async def prompt(self) -> str:
         """Return the board's namespaces and rules, for the prompt of a model that has `tools`."""
@@ -107,7 +111,8 @@ class AgentCalls(Client):
     async def call_tool(self, name: str, arguments: Mapping[str, Any]) -> str:
         """Run a model's tool call, and return the text for the model as `memory` does."""
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
-        wait = LONGEST_TOOL_WAIT if waits else 0
+        searches = name == "bb_search" or arguments.get("about")
+        wait = LONGEST_TOOL_WAIT if waits else self._search_wait if searches else 0
         return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait, as_agent=True))
 
     async def _observe(self, request: Request) -> str:

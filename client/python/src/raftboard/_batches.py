@@ -10,6 +10,7 @@ from ._block import claim_block
 from ._causes import Permanent, StopWork
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
+from ._origin import writes_under
 from ._queue import QueueCalls
 from ._records import Result, millis
 from ._worker import Flag, WorkSummary, some
@@ -44,7 +45,9 @@ class BatchCalls(QueueCalls):
             retries_alone=retries_alone or None,
         )
         async with claim.scope(self._run):
-            yield await self._acquire(claim, wait)
+            leases = await self._acquire(claim, wait)
+            with writes_under(claim.holds):
+                yield leases
 
     async def finish_batch(self, leases: Sequence[ItemGrant], results: Iterable[Any]) -> list[Result]:
         """Complete each lease with the result at its position, in one commit, and return an answer for each.

@@ -13,6 +13,7 @@ from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import ChainedClaim, Hold
 from ._lease import AsyncLease
+from ._origin import writes_under
 from ._records import Object
 from ._worker import BaseWorker, ends_worker, passes, some
 
@@ -96,7 +97,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
         fatal: BaseException | None = None
         shared = False  # The call has failed as a whole, so no single item is to blame.
         try:
-            outcomes = await self.function(leases)
+            with writes_under([lease._held for lease in leases]):
+                outcomes = await self.function(leases)
             fatal = next((outcome for outcome in outcomes if isinstance(outcome, StopWork)), None)
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):

@@ -149,6 +149,12 @@ class Board(Client):
     mutate = _call(AsyncBoard.mutate)
     watch = _adapt(AsyncBoard.watch, Watch)
 
+    search = _call(AsyncBoard.search)
+    trace = _call(AsyncBoard.trace)
+    add_trigger = _call(AsyncBoard.add_trigger)
+    remove_trigger = _call(AsyncBoard.remove_trigger)
+    triggers = _call(AsyncBoard.triggers)
+
     post = _call(AsyncBoard.post)
     post_all = _call(AsyncBoard.post_all)
     claim = _enter(AsyncBoard.claim, Lease)

@@ -15,11 +15,15 @@ from ._results import ResultCalls
 from ._rules import RuleCalls
 from ._session import Request
 from ._steering import SteeringCalls
+from ._trace import TraceCalls
+from ._triggers import TriggerCalls
 from ._watch import AsyncWatch
 
 
 class AsyncBoard(
     KeyCalls,
+    TraceCalls,
+    TriggerCalls,
     BatchCalls,
     SteeringCalls,
     RuleCalls,

@@ -95,12 +95,12 @@ def is_unknown_to_node(error: Error) -> bool:
 
 
 @contextmanager
-def needs_new_node() -> Iterator[None]:
+def needs_new_node(release: str = "0.3.0", feature: str = "feature level 3") -> Iterator[None]:
     """Make an older node refuse a feature in the same way as a cluster below its feature level."""
     try:
         yield
     except Error as error:
         if not is_unknown_to_node(error):
             raise
-        message = f"this call needs feature level 3, and the node is older: {error.message}"
-        raise Error.make("not_active", message, "upgrade every node to 0.3.0 or later") from error
+        message = f"this call needs {feature}, and the node is older: {error.message}"
+        raise Error.make("not_active", message, f"upgrade every node to {release} or later") from error

@@ -98,6 +98,14 @@ class Hold:
     def name(self) -> str:
         return str(self.grant["key"])
 
+    @property
+    def is_item(self) -> bool:
+        return is_posted(self.grant)
+
+    @property
+    def depth(self) -> int:
+        return int(self.grant.get("depth", 0))
+
     def loss(self) -> LeaseLost | None:
         """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
         if self.ended:

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from ._client import Client
 from ._config import setting
+from ._origin import inherited_depth
 from ._records import Object
 from ._session import get
 
@@ -20,6 +21,7 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         "key": key,
         "generation": int(setting(None, "GENERATION")),
         "attempt": int(setting(None, "ATTEMPT")),
+        "depth": inherited_depth(),
         "ttl_ms": record.get("ttl_ms", 0),
         "previous": record.get("previous", []),
         "needs": [_need(line) for line in Path(needs).read_text().splitlines()] if needs else [],

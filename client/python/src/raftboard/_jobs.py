@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 from ._causes import StopWork, is_interruption
 from ._engine import T, log, now
+from ._origin import carried_over
 from ._session import Session
 
 GRACE = 1.0  # How long a blocking job has to notice its loss before another takes its place.
@@ -94,7 +95,7 @@ class JobThreads:
         hold.halted.add_done_callback(news.put)
         thread = self._take()
         try:
-            thread.jobs.put(call)
+            thread.jobs.put(carried_over(call))
             while not (outcome.done() or hold.halted.done()) and (left := hold.limit_at - now()) > 0:
                 with suppress(queue.Empty):
                     news.get(timeout=min(left, 1))  # On Windows, Ctrl-C does not end a wait.

@@ -67,6 +67,11 @@ class ItemGrant(Grant):
         return int(self._claimed["attempt"])
 
     @property
+    def depth(self) -> int:
+        """How many triggers in a row led to the item. It is 0 for ordinary work."""
+        return int(self._claimed.get("depth", 0))
+
+    @property
     def input(self) -> Any:
         """The value with which the item was posted, or None if it was not posted."""
         if "input_gone" in self._claimed:

@@ -16,6 +16,7 @@ from ._holding import AdoptedClaim, BorrowedClaim, Claim
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
+from ._origin import writes_under
 from ._records import Object, Result, encode, millis
 from ._room import check_backlog
 from ._rules import Counts
@@ -127,7 +128,8 @@ class QueueCalls(Client):
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            yield leases[0] if leases else AsyncLease(claim.answer, None, self._run)
+            with writes_under(claim.holds):
+                yield leases[0] if leases else AsyncLease(claim.answer, None, self._run)
 
     @claim_block
     async def claim_all(
@@ -136,7 +138,9 @@ class QueueCalls(Client):
         """Like `claim`, for all of several keys or none. The list is empty if they were not granted."""
         claim = Claim(self._session, keys=keys, ttl_ms=millis(ttl))
         async with claim.scope(self._run):
-            yield await self._acquire(claim, wait)
+            leases = await self._acquire(claim, wait)
+            with writes_under(claim.holds):
+                yield leases
 
     @claim_block
     async def adopt(self, handle: str | None = None) -> AsyncIterator[AsyncLease]:

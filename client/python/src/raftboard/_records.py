@@ -93,6 +93,10 @@ class Invalidation(Record):
     reason: str = ""
 
 
+def invalidation_in(members: Object) -> Invalidation | None:
+    return Invalidation.parse(members["invalidated"]) if "invalidated" in members else None
+
+
 @dataclass(frozen=True, kw_only=True)
 class Entry(Record):
     """One version of a key.
@@ -120,7 +124,7 @@ class Entry(Record):
     @classmethod
     def parse(cls, members: Object) -> Self:
         entry = super().parse(members)
-        return replace(entry, invalidated=Invalidation.parse(members["invalidated"])) if entry.invalidated else entry
+        return replace(entry, invalidated=invalidation_in(members)) if entry.invalidated else entry
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -21,6 +21,7 @@ from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._grants import announced_leases, restore_values
 from ._http import ClientRefused, Node
 from ._lanes import Lane
+from ._origin import item_behind
 from ._pin import check_cluster
 from ._progress import Try
 from ._proxy import has_no_route
@@ -259,11 +260,14 @@ class Call:
         board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
         query = {name: str(v).lower() if isinstance(v, bool) else v for name, v in given(**request.query).items()}
         self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
+        writes = self.on_board and request.method != "GET" and not request.renews
+        item = item_behind(session.config.board, session.incarnation) if writes else ""
         self.headers = {
             "Content-Type": "application/json",
             "Idempotency-Key": check_header("idempotency_key", key),
             "Raftboard-Agent": session.agent if request.as_agent else "",
             "Raftboard-Incarnation": session.incarnation if self.on_board else "",
+            "Raftboard-Item": check_header("RAFTBOARD_KEY", item),
             "Raftboard-Lean-Grants": "true" if request.kind == "claim" else "",
         }
 

@@ -18,6 +18,7 @@ from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownO
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
+from ._origin import writes_under
 from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
@@ -353,7 +354,8 @@ class Worker(BaseWorker[ChainedClaim]):
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
-            result = await self.function(lease)
+            with writes_under([lease._held]):
+                result = await self.function(lease)
             if lease._held.halt():  # What a stopped job returns is no result.
                 lease.check()
         except StopWork:

@@ -4,7 +4,7 @@ import hashlib
 import operator
 import re
 import warnings
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from datetime import UTC, datetime
 from typing import Any
 
@@ -24,6 +24,7 @@ from langgraph.store.base import (
 from . import AsyncBoard, Board, Entry, Error, NotFound
 from ._engine import BlockingRunner, Runner, drive
 from ._records import Object, encode
+from ._search import MAX_HITS, MAX_QUERY_BYTES
 
 __all__ = ["LostUpdate", "RaftboardStore"]
 
@@ -95,19 +96,44 @@ class RaftboardStore(BaseStore):
             self._saw(key, entry.version if entry else 0)
             return Item(**entry.value) if entry else None
         if isinstance(op, SearchOp):
-            found = [
-                e for e in await self._below(board, op.namespace_prefix) if _has(e.value["value"], op.filter or {})
-            ]
-            found.sort(key=lambda entry: (entry.value["namespace"], entry.value["created_at"]))
-            page = found[op.offset : op.offset + op.limit]
-            for entry in page:
-                self._saw(entry.key, entry.version)
-            return [SearchItem(**entry.value) for entry in page]
+            return await self._search(board, op)
         if isinstance(op, ListNamespacesOp):
             names = {tuple(entry.value["namespace"]) for entry in await self._below(board, ())}
             names = {name[: op.max_depth] for name in names if all(_fits(name, c) for c in op.match_conditions or ())}
             return sorted(names)[op.offset : op.offset + op.limit]
         return None
+
+    async def _search(self, board: AsyncBoard, op: SearchOp) -> list[SearchItem]:
+        """A query orders the items and removes none, as in a store with embeddings."""
+        entries = await self._below(board, op.namespace_prefix)
+        entries.sort(key=lambda entry: (entry.value["namespace"], entry.value["created_at"]))
+        found = {entry.key: entry for entry in entries if _has(entry.value["value"], op.filter or {})}
+        scores = await self._scores(board, op, found)
+        order = [*scores, *(key for key in found if key not in scores)]
+        page = [found[key] for key in order[op.offset : op.offset + op.limit]]
+        for entry in page:
+            self._saw(entry.key, entry.version)
+        return [SearchItem(**entry.value, score=scores.get(entry.key)) for entry in page]
+
+    async def _scores(self, board: AsyncBoard, op: SearchOp, keys: Collection[str]) -> dict[str, float]:
+        """Score enough of the keys to fill the page, the best first. The filter may have removed any of the hits."""
+        text, pattern = _searchable(op.query or ""), f"{self._folder(op.namespace_prefix)}/**"
+        scores: dict[str, float] = {}
+        offset = 0
+        while text and len(scores) < min(op.offset + op.limit, len(keys)):
+            try:
+                hits = await board.search(text, pattern=pattern, limit=MAX_HITS, offset=offset)
+            except Error as error:
+                if error.code != "not_active":
+                    raise
+                # BaseStore says that a store which cannot rank ignores the query.
+                warnings.warn(f"RaftboardStore ignores query, because the node cannot rank: {error.hint}", stacklevel=1)
+                return {}
+            scores |= {hit.key: hit.score for hit in hits if hit.key in keys}
+            offset += MAX_HITS
+            if offset >= hits.total:
+                break
+        return scores
 
     async def _below(self, board: AsyncBoard, prefix: tuple[str, ...]) -> list[Entry]:
         entries = board.entries(f"{self._folder(prefix)}/**")
@@ -154,6 +180,15 @@ def _hash(value: Any) -> str:
     return hashlib.sha256(encode(value)).hexdigest()[:32]
 
 
+def _searchable(query: str) -> str:
+    """Graphs often pass a whole message as the query, so no text may be refused."""
+    text = " ".join(query.replace("\0", " ").split()).encode(errors="replace")
+    if len(text) > MAX_QUERY_BYTES:
+        message = f"RaftboardStore ranks by the first {MAX_QUERY_BYTES} bytes of query: pass its most telling words"
+        warnings.warn(message, stacklevel=1)
+    return text[:MAX_QUERY_BYTES].decode(errors="ignore")
+
+
 def _stored(op: PutOp, old: Entry | None) -> Object:
     time = datetime.now(UTC).isoformat(timespec="microseconds")
     created = old.value["created_at"] if old else time
@@ -163,8 +198,6 @@ def _stored(op: PutOp, old: Entry | None) -> Object:
 def _check_supported(op: Op) -> None:
     if not isinstance(op, GetOp | PutOp | SearchOp | ListNamespacesOp):
         raise NotImplementedError(f"RaftboardStore does not know the operation {type(op).__name__}")
-    if isinstance(op, SearchOp) and op.query:  # BaseStore says that a store without an index ignores it.
-        warnings.warn("RaftboardStore has no semantic search, and ignores query: use filter instead", stacklevel=1)
     if isinstance(op, PutOp) and op.ttl is not None:
         raise NotImplementedError("RaftboardStore does not expire items: leave out ttl, and delete them")
 

@@ -1,0 +1,78 @@
+"""Knows the item whose work a write is, so that the board can end a circle of triggers.
+
+It lives in a context variable, which asyncio copies to the engine's task for each call.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ._config import setting
+from ._engine import T
+
+if TYPE_CHECKING:
+    from ._holding import Hold
+
+
+@dataclass(eq=False)
+class _Origin:
+    key: str
+    board: str
+    incarnation: str
+
+    def is_on(self, board: str, incarnation: str) -> bool:
+        """The incarnation tells apart the boards of two clusters that have the same name."""
+        return self.board == board and (not self.incarnation or incarnation in ("", self.incarnation))
+
+
+_origins: ContextVar[tuple[_Origin, ...]] = ContextVar("raftboard_origins", default=())  # The innermost is first.
+
+
+@contextmanager
+def writes_under(holds: Sequence["Hold"]) -> Iterator[None]:
+    """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
+    hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
+    if not hold or not hold.depth:
+        yield
+        return
+    origin = _Origin(hold.name, hold.session.config.board, hold.session.incarnation)
+    token = _origins.set((origin, *_origins.get()))
+    try:
+        yield
+    finally:
+        others = tuple(other for other in _origins.get() if other is not origin)  # Blocks may end in any order.
+        try:
+            _origins.reset(token)
+        except ValueError:  # Another thread or task entered the block, and its variable is out of reach.
+            origin.key = ""
+        _origins.set(others)
+
+
+def carried_over(job: Callable[[], T]) -> Callable[[], T]:
+    """Give a job the caller's item in another thread. That thread keeps its other context variables."""
+    origins = _origins.get()
+
+    def run() -> T:
+        token = _origins.set(origins + _origins.get())
+        try:
+            return job()
+        finally:
+            _origins.reset(token)
+
+    return run
+
+
+def inherited_depth() -> int:
+    """The depth of the item for which `raftboard work` has started this process."""
+    depth = setting(None, "DEPTH")
+    return int(depth) if depth.isdecimal() else 0
+
+
+def item_behind(board: str, incarnation: str) -> str:
+    """Return the key of the item that the caller works on, or "" unless triggers have led to one."""
+    origins = _origins.get()
+    if inherited_depth():
+        origins += (_Origin(setting(None, "KEY"), setting(None, "BOARD") or "default", setting(None, "INCARNATION")),)
+    return next((origin.key for origin in origins if origin.key and origin.is_on(board, incarnation)), "")

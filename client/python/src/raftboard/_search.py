@@ -1,0 +1,94 @@
+"""Ranked search."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from typing import Self
+
+from ._client import Client
+from ._errors import Error, needs_new_node
+from ._records import Invalidation, Object, Record, invalidation_in
+from ._session import Request, get
+
+MAX_QUERY_BYTES = 4096
+MAX_HITS = 1000  # Of one answer.
+
+
+@dataclass(frozen=True, kw_only=True)
+class Hit(Record):
+    """A record that matches. Pass its `ref` in `cites`. `kind` is "entry", "input", "result", "message" or "file".
+
+    `snippet` is its best passage, and `truncated` says that there is more. Scores compare only within one search.
+    `superseded` says that something later has replaced it. The other marks are those of an Entry.
+    """
+
+    ref: str
+    kind: str
+    key: str
+    author: str
+    time: str
+    score: float
+    snippet: str
+    truncated: bool = False
+    summary: str = ""
+    source: str = ""
+    superseded: bool = False
+    invalidated: Invalidation | None = None
+    rests_on_invalidated: list[str] = field(default_factory=list, hash=False)
+    rests_on_more: bool = False
+    rests_on_unknown: bool = False
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members), score=float(members["score"]), invalidated=invalidation_in(members))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Hits(Record):
+    """One page of hits, the best first. You can iterate over it and index it, and it is false if it is empty.
+
+    `total` of the `searched` records match. `left_out` says in words what the search could not look at.
+    """
+
+    hits: list[Hit]
+    total: int
+    searched: int
+    left_out: list[str]
+    rev: int
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members), hits=[Hit.parse(hit) for hit in members["hits"]])
+
+    def __iter__(self) -> Iterator[Hit]:
+        return iter(self.hits)
+
+    def __len__(self) -> int:
+        return len(self.hits)
+
+    def __getitem__(self, index: int) -> Hit:
+        return self.hits[index]
+
+
+class SearchCalls(Client):
+    async def search(self, text: str, *, pattern: str | None = None, limit: int = 10, offset: int = 0) -> Hits:
+        """Rank entries, inputs, results, messages and shared files by plain words, of which any may match.
+
+        A `pattern` leaves only those keys. `limit` is at most 1,000, and `offset` skips the best hits. Invalidated
+        and superseded records come last. Snippets are others' text, so give a model `view(about=text)` instead.
+        """
+        if limit < 1:  # The nodes read 0 as "not given".
+            raise ValueError("limit must be 1 or more")
+        return Hits.parse(await self._rank(get("find", text=text, pattern=pattern, limit=limit, offset=offset), "text"))
+
+    async def _rank(self, request: Request, parameter: str) -> Object:
+        size = len(request.query[parameter].encode())
+        if size > MAX_QUERY_BYTES:  # A very long URL would be turned away before the node could say why.
+            message = f"the query has {size} bytes, and the limit is {MAX_QUERY_BYTES}"
+            raise Error.make("bad_request", message, "search for its most telling words", field=parameter)
+        with needs_new_node("0.4.0", "ranked search"):
+            return await self._send(replace(request, wait=self._search_wait))
+
+    @property
+    def _search_wait(self) -> float:
+        """A search waits for its turn at the node. Trying it again would lose that turn and its work."""
+        return self._config.timeout

@@ -1,0 +1,59 @@
+"""What a record rests on, and what rests on it."""
+
+from dataclasses import dataclass, replace
+from typing import Self
+
+from ._client import Client
+from ._records import Entry, Invalidation, Object, Record, invalidation_in
+from ._session import get
+
+
+@dataclass(frozen=True, kw_only=True)
+class Citation(Record):
+    """A record that is `distance` citations away. If it is `gone`, the board knows only its `ref`."""
+
+    ref: str
+    distance: int
+    author: str = ""
+    time: str = ""
+    source: str = ""
+    gone: bool = False
+    invalidated: Invalidation | None = None
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members), invalidated=invalidation_in(members))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Trace(Record):
+    """A `record` without its value, what it `cites` and what it is `cited_by`, each with the nearest first.
+
+    `readers` names who was shown it. `truncated` says that there was more than the board looks through.
+    """
+
+    record: Entry
+    cites: list[Citation]
+    cited_by: list[Citation]
+    readers: list[str]
+    truncated: bool
+
+
+class TraceCalls(Client):
+    async def trace(self, ref: str) -> Trace:
+        """Follow the citations of a key, "KEY@VERSION" or "msg:17" in both directions, or raise NotFound."""
+        answer = await self._send(get("trace", ref=ref))
+        record = Entry.parse(answer["record"])
+        if ref == record.key and ":" not in ref:  # The key may get a new version between two pages.
+            ref = f"{ref}@{record.version}"
+        if after := answer.pop("next", None):
+            answer["rows"] += [row async for row in self._rows(get("trace", ref=ref, after=after), "rows")]
+        rows = {row["ref"]: row for row in answer["rows"]}.values()  # A new citation pushes a row onto the next page.
+        return Trace(
+            json=answer,
+            record=record,
+            cites=[Citation.parse(row) for row in rows if not row["cites_it"]],
+            cited_by=[Citation.parse(row) for row in rows if row["cites_it"]],
+            readers=list(dict.fromkeys(reader["principal"] for reader in answer["readers"])),
+            truncated=answer.get("truncated", False),
+        )

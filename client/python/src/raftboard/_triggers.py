@@ -1,0 +1,82 @@
+"""Triggers, which post one item for each matching event."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from ._client import Client
+from ._errors import Error, needs_new_node
+from ._records import Object, Record
+from ._session import Request, get
+from ._session import post as post_request
+
+
+@dataclass(frozen=True, kw_only=True)
+class Trigger(Record):
+    """A trigger. `items` is the pattern of the items that it has `posted`.
+
+    `waiting` counts events whose items are not posted yet, as on a full board. A `removed` trigger is listed
+    only because of those. One that is `catching_up` still goes through what was there before it.
+    """
+
+    name: str
+    on: str
+    event: str
+    post: str
+    items: str
+    max_depth: int
+    author: str
+    time: str
+    posted: int
+    waiting: int
+    existing: bool = False
+    catching_up: bool = False
+    removed: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class TriggerChange(Record):
+    """`items` is the pattern to pass to `work`. `changed` is false if the same trigger was there already."""
+
+    name: str
+    items: str
+    changed: bool
+    rev: int
+
+
+class TriggerCalls(Client):
+    async def add_trigger(
+        self,
+        name: str,
+        *,
+        on: str,
+        post: str,
+        event: Literal["write", "done", "parked", "invalidated", "question"] = "write",
+        existing: bool = False,
+        max_depth: int | None = None,
+    ) -> TriggerChange:
+        """Make the board post one item under the prefix `post` for each event that matches the pattern `on`.
+
+        The item's input has `ref`, `key`, `author` and, unless it is too large or hidden from the worker, `value`.
+        `existing` also covers what is there already. An item that more than `max_depth` triggers in a row have led
+        to is parked; the default is 8. Adding the same trigger again changes nothing, and another one of that
+        name raises an Error. The caller must be an orchestrator or an operator.
+        """
+        body = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
+        return TriggerChange.parse(await self._about_triggers(post_request("triggers", **body)))
+
+    async def remove_trigger(self, name: str) -> TriggerChange:
+        """End a trigger, or raise NotFound. Its items stay."""
+        if not name.strip(".") or "/" in name:  # The node would take it for another route.
+            raise ValueError(f"{name!r} is not the name of a trigger: list them with board.triggers()")
+        return TriggerChange.parse(await self._about_triggers(Request("DELETE", f"triggers/{name}")))
+
+    async def triggers(self) -> list[Trigger]:
+        """List the triggers by name."""
+        return [Trigger.parse(row) for row in (await self._about_triggers(get("triggers")))["triggers"]]
+
+    async def _about_triggers(self, request: Request) -> Object:
+        with needs_new_node("0.4.0", "feature level 4"):
+            answer = await self._send(request)
+        if answer.get("outcome", "ok") != "ok":  # A hook can answer with a conflict.
+            raise Error(answer)
+        return answer
