@@ -135,8 +135,9 @@ def test_a_reused_thread_forgets_its_last_item(board):
             board.append("findings/a", "ordinary")
             stop.set()
 
+    stop = threading.Event()
     board.post("claims/ordinary", 1)
-    assert board.work("claims/**", job, time_limit=60, stop=(stop := threading.Event())).done == 2
+    assert board.work("claims/**", job, time_limit=60, stop=stop).done == 2
     assert depths(board) == {"ordinary": 1}
 
 

@@ -14,7 +14,9 @@ LONGEST_TOOL_WAIT = 3600.0
 
 
 class AgentCalls(SearchCalls):
-    async def view(self, *patterns: str, pin: Sequence[str] = (), limit_tokens: int | None = None, about: str | None = None) -> str:
+    async def view(
+        self, *patterns: str, pin: Sequence[str] = (), limit_tokens: int | None = None, about: str | None = None
+    ) -> str:
         """Return what others wrote, as fenced text that fits a budget of tokens.
 
         With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
