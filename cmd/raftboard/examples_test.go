@@ -20,7 +20,7 @@ func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 	}
 	bin := t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "./client/examples/swarm", "./client/examples/room",
-		"./client/examples/evaluation")
+		"./client/examples/evaluation", "./client/examples/research")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -31,6 +31,8 @@ func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 		"evaluation": {`^\$ raftboard queue pause `, `^\$ raftboard cancel `, `killed; it led term`, `^\$ raftboard retry `,
 			`and hung on [1-9]`, `^ok +\d+ done \+ [1-9]\d* cancelled = 5000 prompts`, `^ok +0 of \d+ cancelled prompts have a result`,
 			`^ok +\d{3,} answers of 429 used 0 attempts`, `^ok +0 prompts started during the pause`, `^ok +the report started once`, `result +right`},
+		"research": {`verifier1 +killed`, `killed; it led term`, `reviewer +calls bb_steer `, `^ok +\d{2,} +\d+ +findings confirmed exactly once`,
+			`^ok +1 +1 +flags on the summary after the invalidation`, `^ok +0 +0 +flags on the summary after the repair`, `result +right`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -9,9 +9,24 @@ import (
 	"strings"
 )
 
+// Command prepares a raftboard command on the example's board.
+func (h *Host) Command(ctx context.Context, args ...string) (*exec.Cmd, error) {
+	if err := h.build(ctx); err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, h.binary, args...)
+	cmd.Args[0] = "raftboard" // under this name a test binary of the command line is one
+	cmd.Dir = h.home
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RAFTBOARD_") }),
+		"RAFTBOARD_ENDPOINTS="+strings.Join(h.endpoints, ","), "RAFTBOARD_BOARD="+h.Board.Name(), "RAFTBOARD_AS="+itself, "RAFTBOARD_TIMEOUT=1m",
+		"RAFTBOARD_PROFILE=none")
+	return cmd, nil
+}
+
 // Run runs one raftboard command on the example's board. It prints the command as you would type it, and then its output.
 func (h *Host) Run(ctx context.Context, args ...string) error {
-	if err := h.build(ctx); err != nil {
+	cmd, err := h.Command(ctx, args...)
+	if err != nil {
 		return err
 	}
 	line := "raftboard"
@@ -22,12 +37,7 @@ func (h *Host) Run(ctx context.Context, args ...string) error {
 		line += " " + arg
 	}
 	fmt.Println("$", line)
-	cmd := exec.CommandContext(ctx, h.binary, args...)
-	cmd.Args[0] = "raftboard" // under this name a test binary of the command line is one
-	cmd.Dir, cmd.Stdout, cmd.Stderr = h.home, os.Stdout, os.Stdout
-	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RAFTBOARD_") }),
-		"RAFTBOARD_ENDPOINTS="+strings.Join(h.endpoints, ","), "RAFTBOARD_BOARD="+h.Board.Name(), "RAFTBOARD_AS="+itself, "RAFTBOARD_TIMEOUT=1m",
-		"RAFTBOARD_PROFILE=none")
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stdout
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w", line, err)
 	}

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -27,6 +28,8 @@ type Example struct {
 	// OnlyWorkers says that the members share a queue and nothing else. They work on no files, and the
 	// closing note does not say who read whom.
 	OnlyWorkers bool
+	// Dir is the default of --dir, if that is not the working directory.
+	Dir string
 }
 
 // Verdict is whether the members came to the right result, and a line that says so.
@@ -88,11 +91,15 @@ func (e Example) host(ctx context.Context, args []string) (right bool, err error
 	fs := flag.NewFlagSet(e.Name, flag.ExitOnError)
 	endpoints := fs.String("endpoints", "", "run on this cluster, `host:port,…`, and kill no node (default: three nodes of its own)")
 	binary := fs.String("raftboard", "", "the `binary` of the nodes and commands (default: it is built)")
-	dir := new(".")
+	dir := new(cmp.Or(e.Dir, "."))
 	if !e.OnlyWorkers {
-		fs.StringVar(dir, "dir", *dir, "the Go files that the members work on are below this `directory`")
+		fs.StringVar(dir, "dir", *dir, "the files that the members work on are below this `directory`")
 	}
 	_ = fs.Parse(args) // an error ends the process
+	if fs.NArg() > 0 {
+		fs.Usage()
+		return false, fmt.Errorf("%q is not a flag: use one of those above", fs.Arg(0))
+	}
 	h := &Host{name: e.Name, binary: *binary, onlyWorkers: e.OnlyWorkers, members: map[string]*child{}}
 	if h.Dir, err = filepath.Abs(*dir); err != nil {
 		return false, err

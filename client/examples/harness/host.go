@@ -17,7 +17,7 @@ import (
 // Host is the side of an example that starts members, breaks things, and watches.
 type Host struct {
 	Board *client.Board
-	Dir   string // the Go files that the members work on
+	Dir   string // the files that the members work on
 
 	name        string
 	binary      string // raftboard; "" until it is built
