@@ -175,7 +175,7 @@ func TestATriggerIsNoWayAroundAKeyScope(t *testing.T) {
 			}
 		}
 		for _, m := range []teammate{inside, outside} {
-			time.AfterFunc(time.Second, func() { lead.do(`append {key: "findings/a" value: '"hunter2"'}`) })
+			time.AfterFunc(time.Second, func() { lead.do(`append {key: "findings/a" value: '"hunter2"' source: "hunter2"}`) })
 			lease, grant, err := m.loop.ClaimNext(ctx, "claims/*", client.ClaimOptions{Wait: time.Minute})
 			if lease == nil {
 				t.Fatal(grant, err)

@@ -7884,6 +7884,7 @@ type Firing struct {
 	Depth         uint32                 `protobuf:"varint,8,opt,name=depth,proto3" json:"depth,omitempty"` // of the item under which the event happened
 	Chain         string                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
 	Triggers      []*Trigger             `protobuf:"bytes,10,rep,name=triggers,proto3" json:"triggers,omitempty"` // those that still owe an item
+	Source        string                 `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7986,6 +7987,13 @@ func (x *Firing) GetTriggers() []*Trigger {
 		return x.Triggers
 	}
 	return nil
+}
+
+func (x *Firing) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
 }
 
 // LockPaths gives paths to the calling loop, all or none. A path covers what is below it, and "." covers everything.
@@ -16198,7 +16206,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"catchingUp\x12\x19\n" +
 	"\bfrom_key\x18\f \x01(\tR\afromKey\x12\x1f\n" +
 	"\vfrom_number\x18\r \x01(\x04R\n" +
-	"fromNumber\"\xfb\x01\n" +
+	"fromNumber\"\x93\x02\n" +
 	"\x06Firing\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
 	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x10\n" +
@@ -16210,7 +16218,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05depth\x18\b \x01(\rR\x05depth\x12\x14\n" +
 	"\x05chain\x18\t \x01(\tR\x05chain\x127\n" +
 	"\btriggers\x18\n" +
-	" \x03(\v2\x1b.raftboard.board.v1.TriggerR\btriggers\"\xab\x01\n" +
+	" \x03(\v2\x1b.raftboard.board.v1.TriggerR\btriggers\x12\x16\n" +
+	"\x06source\x18\v \x01(\tR\x06source\"\xab\x01\n" +
 	"\tLockPaths\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +

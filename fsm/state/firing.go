@@ -26,7 +26,7 @@ func firingMemory(f *boardpb.Firing) int {
 	if f == nil {
 		return 0
 	}
-	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason))))
+	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason)+len(f.Source))))
 }
 
 func (b *board) countFirings() {
@@ -98,11 +98,11 @@ func (s *State) noteOwedItems(b *board) {
 // OwingBoards lists the open boards whose triggers have items to post, by name.
 func (s *State) OwingBoards() []string { return slices.Sorted(maps.Keys(s.owing)) }
 
-// OwedItemBytes is at least what the item of a firing counts against the board's cap.
+// OwedItemBytes is about what the item of a firing counts against the board's cap.
 func OwedItemBytes(f *boardpb.Firing, t *boardpb.Trigger) uint64 {
 	const fieldNames = 160
 	texts := 3*len(f.Ref) + len(f.Key) + len(f.Author) + 2*len(t.Name) + len(t.Author) + len(t.Post) + triggeredNameBytes
-	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason))
+	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason) + len(f.Source))
 }
 
 // HasRoomForOwedItem tells cheaply whether the item of a board's oldest firing fits now.

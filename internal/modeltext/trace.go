@@ -30,7 +30,7 @@ func Mark(m *boardpb.Mark) string {
 		}
 		return " [rests on invalidated " + strings.Join(refs, ", ") + "]"
 	case m.GetMore():
-		return " [too many sources to check]"
+		return " [validity of its sources not known]"
 	}
 	return ""
 }

@@ -35,7 +35,7 @@ func member(ctx context.Context, board *client.Board, args []string) error {
 	case "verify":
 		return board.Work(ctx, client.WorkOptions{Pattern: toVerify + "*", Concurrency: 8, MaxAttempts: maxAttempts, UntilEmpty: true},
 			func(ctx context.Context, lease *client.Lease) (client.Done, error) {
-				return verify(ctx, board, os.DirFS(args[1]), lease)
+				return verify(ctx, os.DirFS(args[1]), lease)
 			})
 	case "hang": // a verifier that is sure to hold an item when it is killed
 		return board.Work(ctx, client.WorkOptions{Pattern: toVerify + "*", Duration: 4 * time.Second},
@@ -74,8 +74,8 @@ func report(ctx context.Context, board *client.Board, p passage) error {
 }
 
 // verify looks for a finding's quote at the file and line that it gives as its source.
-func verify(ctx context.Context, board *client.Board, files fs.FS, lease *client.Lease) (done client.Done, err error) {
-	var cause struct{ Ref, Value string }
+func verify(ctx context.Context, files fs.FS, lease *client.Lease) (done client.Done, err error) {
+	var cause struct{ Ref, Value, Source string }
 	input, err := lease.Input(ctx)
 	if err == nil {
 		err = json.Unmarshal(input, &cause)
@@ -83,12 +83,8 @@ func verify(ctx context.Context, board *client.Board, files fs.FS, lease *client
 	if err != nil {
 		return done, err
 	}
-	finding, _, err := board.Trace(ctx, cause.Ref, 1, 0, client.ReadOptions{}) // the input lacks the source
-	if err != nil {
-		return done, err
-	}
 	v := verdict{Ref: cause.Ref}
-	if objection := check(files, passage{quote: cause.Value, source: finding.GetEntry().GetSource()}); objection != nil {
+	if objection := check(files, passage{quote: cause.Value, source: cause.Source}); objection != nil {
 		v.Objection = objection.Error()
 	}
 	done.Result, err = json.Marshal(v)

@@ -75,7 +75,7 @@ func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *b
 // ofVersion has no value if the board has given that version up.
 func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 	e := x.EntryAt(ref.Key, ref.Number)
-	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue()}
+	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue(), Source: e.GetSource()}
 	if e.GetTriggered() { // a reader of this version need not be one of its cause
 		f.Value = state.WithheldInput(e.Value)
 	}

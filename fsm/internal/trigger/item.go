@@ -105,6 +105,9 @@ func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []by
 	if f.Reason != "" {
 		out = appendString(append(out, `,"reason":`...), f.Reason)
 	}
+	if f.Source != "" {
+		out = appendString(append(out, `,"source":`...), f.Source)
+	}
 	if len(f.Value) == 0 || uint64(len(out)+len(`,"value":}`)+len(f.Value)) > limit {
 		return append(out, `,"value_omitted":true}`...)
 	}

@@ -1,6 +1,7 @@
 package rank
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -15,8 +16,8 @@ const functionWords = " a about an and any are as at be been by can could did do
 const functionWordWeight = 0.1
 
 const (
-	longestStemmed = 40      // bytes; a longer word is no English
-	wordsCached    = 1 << 16 // with their terms
+	longestStemmed = 40 // bytes; a longer word is no English
+	recentBits     = 12
 )
 
 // A query is the distinct stems of some words, which it calls terms.
@@ -25,11 +26,17 @@ type query struct {
 	weights []float64
 	starts  map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
 	sieve   sieve
-	cache   map[string]int
+	recent  [1 << recentBits]recentWord
+}
+
+// A recentWord spares the next such word the stemmer. A map is slower, and grows.
+type recentWord struct {
+	word []byte
+	term int
 }
 
 func parse(text string) *query {
-	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}, cache: map[string]int{}}
+	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}}
 	s := splitter{isQuery: true, each: func(word []byte, _ int) { q.add(string(word)) }}
 	s.split([]byte(text))
 	return q
@@ -75,17 +82,20 @@ func stemOf(word string) string {
 
 // termOf is the number of a word's term, or -1.
 func (q *query) termOf(word []byte) int {
-	if term, known := q.cache[string(word)]; known {
-		return term
+	n := len(word)
+	mixed := uint64(mesh(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
+	recent := &q.recent[mixed*0x9e3779b97f4a7c15>>(64-recentBits)]
+	if bytes.Equal(recent.word, word) {
+		return recent.term
 	}
 	term := -1
 	if slices.ContainsFunc(q.starts[mesh(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
-		if n, found := q.terms[stemOf(string(word))]; found {
-			term = n
+		if number, found := q.terms[stemOf(string(word))]; found {
+			term = number
 		}
 	}
-	if len(word) <= longestStemmed && len(q.cache) < wordsCached {
-		q.cache[string(word)] = term
+	if n <= longestStemmed {
+		recent.word, recent.term = append(recent.word[:0], word...), term
 	}
 	return term
 }

@@ -74,5 +74,6 @@ def item_behind(board: str, incarnation: str) -> str:
     """Return the key of the item that the caller works on, or "" unless triggers have led to one."""
     origins = _origins.get()
     if inherited_depth():
-        origins += (_Origin(setting(None, "KEY"), setting(None, "BOARD") or "default", setting(None, "INCARNATION")),)
+        key = setting(None, "KEY") or setting(None, "BATCH_ITEM")
+        origins += (_Origin(key, setting(None, "BOARD") or "default", setting(None, "INCARNATION")),)
     return next((origin.key for origin in origins if origin.key and origin.is_on(board, incarnation)), "")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -33,7 +34,7 @@ func Leaf(v Verb) *cobra.Command {
 // underInheritedItem makes the writes of a worker's command belong to its item, if triggers have led to that.
 func underInheritedItem(ctx context.Context) context.Context {
 	if depth := Getenv("RAFTBOARD_DEPTH"); depth != "" && depth != "0" {
-		return client.UnderItem(ctx, Getenv("RAFTBOARD_KEY"))
+		return client.UnderItem(ctx, cmp.Or(Getenv("RAFTBOARD_KEY"), Getenv("RAFTBOARD_BATCH_ITEM")))
 	}
 	return ctx
 }

@@ -38,9 +38,11 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish, releas
 
 // batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item,
 // because inherited ones would belong to the item of an outer worker.
-func (a *app) batchEnv(ctx context.Context, loop *client.Loop, urls *nodeURLs) []string {
-	return urls.addTo(ctx, append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
-		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_DEPTH=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
+func (a *app) batchEnv(ctx context.Context, leases []*client.Lease, urls *nodeURLs) []string {
+	shallowest := slices.MinFunc(leases, func(a, b *client.Lease) int { return a.Depth() - b.Depth() })
+	return urls.addTo(ctx, append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
+		fmt.Sprintf("RAFTBOARD_DEPTH=%d", shallowest.Depth()), "RAFTBOARD_BATCH_ITEM="+shallowest.Key(),
+		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
 		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", cli.ReleaseParksVariable+"=false"))
 }
 

@@ -86,7 +86,7 @@ func (w *workRun) workOnBatch(leases []*client.Lease) (results []client.ItemResu
 	if len(keys) > 1 {
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
-	env := w.batchEnv(running, leases[0].Loop(), w.urls)
+	env := w.batchEnv(running, leases, w.urls)
 	answers, failure := w.runner.RunBatch(running, keys, lines.Bytes(), env, func(line string) { w.display.say(prefix + line) })
 	failure = w.blame(failure)
 	for _, lease := range given {
