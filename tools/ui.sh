@@ -3,7 +3,7 @@
 #   tools/ui.sh lint              Biome, strict TypeScript, and that third_party has the pinned packages
 #   tools/ui.sh fix               format the sources, and copy the pinned packages to third_party
 #   tools/ui.sh test [PATTERN]    drive real nodes in Chromium; $UI_SCREENSHOTS names a directory for pictures
-#   tools/ui.sh screenshot        make docs/dashboard.png
+#   tools/ui.sh screenshot        make docs/dashboard.png and docs/board.png
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -67,7 +67,9 @@ test)
 screenshot)
   prepare_browser fonts-inter fonts-jetbrains-mono pngquant
   node screenshot.ts
-  pngquant --force --nofs --strip --output "$root/docs/dashboard.png" dashboard.png
+  for picture in dashboard.png board.png; do
+    pngquant --force --nofs --strip --output "$root/docs/$picture" "$picture"
+  done
   ;;
 *)
   echo "usage: tools/ui.sh lint | fix | test [PATTERN] | screenshot" >&2

@@ -1,9 +1,9 @@
 // Boards with something on every screen.
 import { api } from "./harness.ts";
 
-export async function newBoard(name: string) {
-  await api("boards", { board: name });
-  const call = (path: string, body?: unknown, agent?: string) => api(`boards/${name}/${path}`, body, agent);
+export async function newBoard(name: string, settings?: object) {
+  await api("boards", { board: name, ...settings });
+  const call = (path: string, body?: unknown, agent?: string, method?: string) => api(`boards/${name}/${path}`, body, agent, method);
   const post = (names: string[], more = {}) =>
     call("items", { items: names.map((n) => ({ key: `claims/${n}`, value: { task: n, depth: 2 }, ...more })) });
   const claim = (item: string, agent: string, ttl_ms = 1_800_000) => call("claims", { key: `claims/${item}`, ttl_ms }, agent);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { accessTests } from "./access.ts";
+import { blackboardTests } from "./blackboard.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
 import { steeringTests } from "./steering.ts";
@@ -141,6 +142,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
   assert.partialDeepStrictEqual((await board.call("counts")).queues, [{ ready: 61, delayed: 1 }]);
 });
 
+blackboardTests();
 steeringTests();
 teamTests();
 accessTests();

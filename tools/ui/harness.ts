@@ -70,15 +70,15 @@ export const createToken = (name: string, flags: string) =>
 export const operator = await createToken("alice", "--role operator,supervisor");
 const agentToken = await createToken("agents", "--role operator,orchestrator");
 
-/** Calls a route under /v1/ as an agent, with POST if there is a body. It sits out elections. */
-export async function api(path: string, body?: unknown, agent = "planner") {
+/** Calls a route under /v1/ as an agent, by default with POST if there is a body. It sits out elections. */
+export async function api(path: string, body?: unknown, agent = "planner", method = body ? "POST" : "GET") {
   const headers = {
     Authorization: `Bearer ${agentToken}`,
     "Raftboard-As": agent,
     "Raftboard-Agent": agent,
     "Idempotency-Key": crypto.randomUUID(),
   };
-  const init = { headers, method: body ? "POST" : "GET", body: typeof body === "string" ? body : JSON.stringify(body) };
+  const init = { headers, method, body: typeof body === "string" ? body : JSON.stringify(body) };
   const response = await eventually(async () => {
     const response = await fetch(`${origin}/v1/${path}`, init);
     assert.notEqual(response.status, 503);
@@ -92,7 +92,7 @@ export async function api(path: string, body?: unknown, agent = "planner") {
 export const untilHealthy = () =>
   eventually(async () => {
     const { can_lose, level } = await api("cluster");
-    assert.ok(can_lose === 1 && level >= 3);
+    assert.ok(can_lose === 1 && level >= 4);
   });
 await untilHealthy();
 

@@ -116,8 +116,36 @@ type Match = {
   value?: Preview;
 };
 type Matches = { matches: Match[]; total: number; next?: string };
-type Mark = { invalidated?: { by: string; reason?: string }; rests_on_invalidated?: string[] };
-type Version = Mark & { version: number; value?: unknown; author: string; time: string; deleted?: boolean; cites?: string[] };
+type Mark = { invalidated?: { by: string; reason?: string }; rests_on_invalidated?: string[]; rests_on_unknown?: boolean };
+type Version = Mark & { key: string; version: number; value?: unknown; author: string; time: string; deleted?: boolean; cites?: string[] };
+type Entry = Version & { bytes: number; summary?: string; source?: string; for_claim?: { key: string } };
+type Namespace = { pattern: string; mode: string };
+type KeyRow = { key: string; version: number; rev: number; count?: number };
+type KeyPage = { keys: KeyRow[]; next?: string };
+type Hit = Mark & {
+  ref: string;
+  kind: string;
+  key: string;
+  author: string;
+  time: string;
+  snippet: string;
+  summary?: string;
+  superseded?: boolean;
+};
+type Hits = { rev: number; hits: Hit[]; total: number; searched: number; left_out: string[] };
+type TraceRow = Pick<Mark, "invalidated"> & { ref: string; cites_it: boolean; distance: number; gone?: boolean; author?: string };
+type Trace = { record: Entry; rows: TraceRow[]; next?: number; truncated?: boolean };
+type Trigger = {
+  name: string;
+  on: string;
+  event: string;
+  items: string;
+  time: string;
+  posted: number;
+  waiting: number;
+  catching_up?: boolean;
+  removed?: boolean;
+};
 type Why = { what: string; who: string; about: string; command?: string };
 type Reader = { principal: string; highest_version: number; reads: number; time: string };
 type BoardEvent = {
@@ -225,6 +253,8 @@ type Cluster = {
 
 /** A namespace or the pattern of a rule. */
 type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
+/** A version, a message or a file. `home` leads to the screen that it belongs to. */
+type Opened = Omit<Entry, "key" | "version" | "bytes"> & { ref: string; note?: string; home: [label: string, href?: string] };
 type Filter = { status?: string; pattern?: string; text?: string; holder?: string; failure?: string };
 /** What an action is about: one item, or all that a filter matches. `group` is the reason of the filter's failure group. */
 type Target = { match: Match; filter?: undefined } | { match?: undefined; filter: Filter; group?: string };

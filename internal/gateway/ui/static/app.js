@@ -6,6 +6,7 @@ import { SessionContext, useLive, useSession, useWindowEvent } from "./live.js";
 import { currentRoute, href } from "./route.js";
 import { Access } from "./screens/access.js";
 import { Agents } from "./screens/agents.js";
+import { Board } from "./screens/board.js";
 import { ClusterScreen } from "./screens/cluster.js";
 import { Connect } from "./screens/connect.js";
 import { Events } from "./screens/events.js";
@@ -30,6 +31,7 @@ import { empty, focusHeading, html, problem, select } from "./widgets.js";
 // A screen with an icon is in the menu, unless it needs a feature that the board or the token lacks.
 const SCREENS = [
   { title: "Now", view: Now, icon: "M2 10h4l2-6 4 12 2-6h4" },
+  { title: "Board", view: Board, icon: "M2 3h16v11H2zM6 7h8M6 10h5M7 14l-2 4M13 14l2 4" },
   { title: "Questions", view: Questions, feature: "transcript", icon: "M6.5 7a3.5 3.5 0 1 1 5.2 3c-1.2.7-1.7 1.3-1.7 2.7M10 16.5h.1" },
   { title: "Inbox", view: Inbox, feature: "transcript", icon: "M3 5h14v10H3zM3 5l7 6 7-6" },
   { title: "Items", view: Items, icon: "M7 5h10M7 10h10M7 15h10M3 5h.1M3 10h.1M3 15h.1" },

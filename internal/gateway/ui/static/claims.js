@@ -38,6 +38,14 @@ function waitsFor({ unmet_needs, blocked_by, after }) {
   return `Runs after ${first}${more.length ? ` and ${more.length} more` : ""}`;
 }
 
+/** The summary, author and time are those of the newest version, and the preview may be of another. @param {Match} match */
+function written({ key, version, value, summary, author, time }) {
+  if (value?.ref && value.ref !== `${key}@${version}`) {
+    return html`<a href=${href("board", { ref: value.ref })}>Version ${value.ref.split("@")[1]}</a> of ${version} matches.`;
+  }
+  return visible(summary) || html`Written by ${author} ${age(time)}`;
+}
+
 /** @param {Match} match */
 function state(match) {
   const { claim } = match;
@@ -46,7 +54,7 @@ function state(match) {
     case "held":
       return html`Held by ${holderLink(match)} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && ", not renewed"}. The lease ends in ${duration(claim.expires_in_ms ?? 0)}.`;
     case "parked":
-      return html`After ${plural(claim.attempts, "attempt")}${reason}`;
+      return html`${claim.attempts ? `After ${plural(claim.attempts, "attempt")}` : "Not started"}${reason}`;
     case "cancelled":
       return reasonOf(claim).replace(/^c/, "C");
     case "delayed":
@@ -60,7 +68,7 @@ function state(match) {
   if (claim?.ended_by === "reopened" || claim?.ended_by === "forced") return html`Put back into the queue${!claim.retried && reason}`;
   if (claim?.ended_by === "time_limit") return "Last attempt exceeded its time limit";
   if (claim?.ended_by) return html`Last attempt ${claim.ended_by.replace("_", " ")}${reason}`;
-  return visible(match.summary) || html`Written by ${match.author} ${age(match.time)}`;
+  return written(match);
 }
 
 /** @param {Match} match */

@@ -14,12 +14,13 @@ const phases = [
 ];
 const messages = "message supersede contested_supersede digest archive".split(" ");
 const locks = ["lock", "unlock"];
+const triggers = ["trigger_add", "trigger_remove"];
 const files = "delivered member_start member_end".split(" ");
 const board = "board_create board_set board_close board_fork board_restore compaction".split(" ");
 
 /** @type {Record<string, string[]>} */
 export const KINDS = {
-  "": [...items, ...writes, ...phases, ...messages, ...locks, ...files, ...board],
+  "": [...items, ...writes, ...phases, ...messages, ...locks, ...files, ...triggers, ...board],
   failures: "fail park lease_expired force_release persistent_conflict phase_escalate".split(" "),
   items,
   steering: "cancel edit unpark reopen force_release queue_set".split(" "),
@@ -28,6 +29,7 @@ export const KINDS = {
   messages,
   locks,
   files,
+  triggers,
   refusals: ["conflict", "refused", "fence_rejected"],
   reads: ["read"],
   loops: ["loop_open", "loop_close", "loop_end"],
@@ -105,7 +107,7 @@ export async function withErrors(get, tail) {
 /** @param {BoardEvent} e */
 export const eventDetails = (e) =>
   [
-    e.error ? lastLine(e.error) : visible(e.reason),
+    e.error ? lastLine(e.error) : `${triggers.includes(e.kind) ? "the trigger " : ""}${visible(e.reason)}`,
     e.kind === "edit" && e.to && `for ${e.to}`,
     e.version && `version ${e.version}`,
     e.generation && `generation ${e.generation}`,

@@ -38,6 +38,9 @@ export function bytes(n) {
   return `${number(n / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
+/** @param {string} ref */
+export const shortRef = (ref) => ref.replace(/^kv:/, "");
+
 const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u2060-\u2064\ufeff\u{e0000}-\u{e007f}]/gu;
 
 // No script stacks this many marks on a letter. A browser draws them over the lines above and below.

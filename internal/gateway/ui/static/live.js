@@ -70,7 +70,8 @@ export function useLive(load, inputs, { on, everyMs = 1000, hiddenEveryMs } = {}
       setState({ ...next, id });
       if (document.hidden && hiddenEveryMs) await sleep(hiddenEveryMs);
       else await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
-      while (!next.error && on !== undefined && on === latest.current.on && !signal.aborted) await sleep(200);
+      const answered = !next.error || next.error.status === 400; // a bad request stays bad
+      while (answered && on !== undefined && on === latest.current.on && !signal.aborted) await sleep(200);
     },
     [id, useWindowEvent("refresh")],
     Boolean(hiddenEveryMs),

@@ -21,9 +21,10 @@ export function hrefWith(changes) {
 
 /** Links to what a reference such as facts/a@3 or phase:draft names, if it has a screen. @param {string} ref */
 export function hrefOfRef(ref) {
-  const [, kind = "kv", name] = /^(?:(\w+):)?([^@]*)/.exec(ref) ?? [];
+  const [, kind = "kv", name] = /^(?:(\w+):)?([^@#]*)/.exec(ref) ?? [];
   if (kind === "phase") return href("phases", { phase: name });
   if (kind === "lock") return href("locks", { path: new URLSearchParams(`path=${name}`).get("path") ?? "" }); // the key is escaped
+  if (kind === "msg") return href("board", { ref });
   if (kind === "file") return href("files", { file: name });
   return kind === "kv" || kind === "lease" ? href("item", { key: name }) : undefined;
 }

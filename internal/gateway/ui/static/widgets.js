@@ -1,7 +1,7 @@
 // The parts that screens are made of.
-import { duration, valueText, visible } from "./format.js";
-import { useSession } from "./live.js";
-import { href, hrefOfRef, hrefWith } from "./route.js";
+import { duration, shortRef, valueText, visible } from "./format.js";
+import { refreshAll, useSession } from "./live.js";
+import { currentRoute, href, hrefOfRef, hrefWith } from "./route.js";
 import { useState } from "./third_party/hooks.js";
 import htm from "./third_party/htm.js";
 import { h } from "./third_party/preact.js";
@@ -13,7 +13,7 @@ export const focusHeading = () => document.querySelector("h1")?.focus();
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader valid",
   busy: "held working open claim reclaim in_progress phase_lock lock unread",
-  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused",
+  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown",
   bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question",
   pending: "blocked",
   withdrawn: "cancelled cancel revoked",
@@ -114,9 +114,10 @@ function CopyButton({ label, text, look }) {
 export const copyButton = (label, text, look) => navigator.clipboard && h(CopyButton, { label, text, look });
 
 /** @param {Mark} mark */
-export const warnings = ({ invalidated, rests_on_invalidated: restsOn }) => html`
+export const warnings = ({ invalidated, rests_on_invalidated: restsOn, rests_on_unknown: unknown }) => html`
   ${invalidated && html`<p class="notice bad">Invalidated by ${invalidated.by}. ${visible(invalidated.reason)}</p>`}
-  ${restsOn && html`<p class="notice warn">This rests on invalidated records: ${restsOn.join(", ")}</p>`}`;
+  ${restsOn && html`<p class="notice warn">This rests on invalidated records: ${restsOn.map(shortRef).join(", ")}</p>`}
+  ${unknown && html`<p class="notice warn">The board cannot follow all of its sources, and one may be invalidated.</p>`}`;
 
 /** @param {(form: FormData) => unknown} handle @returns {(event: SubmitEvent) => void} */
 export const submitting = (handle) => (event) => {
@@ -138,13 +139,15 @@ function FilterField({ name, label, example, secret }) {
 /**
  * A form whose fields are parameters of the URL. `redact` keeps a secret that was pasted into a field out of it.
  * @param {[name: string, label: string, example: string, redact?: (text: string) => string][]} fields
+ * @param {Params} [reset] What a search also changes.
  */
-export function filters(fields) {
-  const apply = submitting((form) =>
-    location.assign(
-      hrefWith(Object.fromEntries(fields.map(([name, , , redact = String]) => [name, redact(String(form.get(name)).trim())]))),
-    ),
-  );
+export function filters(fields, reset) {
+  const apply = submitting((form) => {
+    const typed = fields.map(([name, , , redact = String]) => [name, redact(String(form.get(name)).trim())]);
+    const { params } = currentRoute();
+    location.assign(hrefWith({ ...reset, ...Object.fromEntries(typed) }));
+    if (typed.every(([name, value]) => value === (params[name] ?? ""))) refreshAll(); // the user asks again
+  });
   return html`<form class="filters" role="search" onSubmit=${apply}>
     ${fields.map(([name, label, example, redact]) => h(FilterField, { name, label, example, secret: Boolean(redact) }))}
     <button class="primary">Search</button>
@@ -165,14 +168,14 @@ export function select(label, values, current, choose) {
   </select></label>`;
 }
 
-/** @param {"after" | "before"} name @param {string | undefined} current @param {string | number | false} [next] */
-export function pager(name, current, next) {
+/** @param {"after" | "before"} name @param {string | undefined} current @param {string | number | false} [next] @param {Params} keep */
+export function pager(name, current, next, keep = {}) {
   const [first, further] = name === "after" ? ["First page", "Next page"] : ["Newest", "Older"];
   return (
     Boolean(current || next) &&
     html`<footer>
-    ${current && html`<a href=${hrefWith({})}>${first}</a>`}
-    ${Boolean(next) && html`<a href=${hrefWith({ [name]: next })}>${further}</a>`}
+    ${current && html`<a href=${hrefWith(keep)}>${first}</a>`}
+    ${Boolean(next) && html`<a href=${hrefWith({ ...keep, [name]: next })}>${further}</a>`}
   </footer>`
   );
 }

@@ -24,7 +24,7 @@ export function Events() {
             (e) => `${e.rev}.${e.sub}`,
             [
               ["Event", (e) => badge(e.kind), "status"],
-              ["Key", (e) => (e.kind === "queue_set" ? itemsLink(e.key ?? "") : refLink(e.key)), "name"],
+              ["Key", (e) => (["queue_set", ...KINDS.triggers].includes(e.kind) ? itemsLink(e.key ?? "") : refLink(e.key)), "name"],
               ["By", (e) => e.author],
               ["Details", (e) => html`<span class="clamp">${eventDetails(e)}</span>`, "text"],
               ["When", (e) => age(e.time), "number"],

@@ -96,7 +96,8 @@ function summary(match) {
 
 /** @param {Version} v */
 const version = (v) => html`<article key=${v.version}>
-  <header><b>Version ${v.version}</b><small>${v.author} · ${age(v.time)}</small></header>
+  <header><b>Version ${v.version}</b><small>${v.author} · ${age(v.time)}</small>
+    ${!v.deleted && html`<small><a href=${href("board", { ref: `${v.key}@${v.version}` })}>Trace</a></small>`}</header>
   ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : valueBlock(v.value)}${v.cites && facts({ Cites: refLinks(v.cites) })}
 </article>`;
 

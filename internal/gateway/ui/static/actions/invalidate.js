@@ -1,0 +1,34 @@
+// Marking a record as wrong.
+import { post } from "../api.js";
+import { Action, hasRole } from "../dialog.js";
+import { h } from "../third_party/preact.js";
+import { facts, html } from "../widgets.js";
+import { mistake, typed } from "./fields.js";
+import { LEADS, WRITERS } from "./roles.js";
+
+/** @param {Opened} record @param {Session} session @returns {Question} */
+const question = ({ ref, author }, session) => ({
+  title: `Invalidate ${ref}?`,
+  verb: "Invalidate",
+  danger: true,
+  body: html`${facts({ Board: session.board, Author: author })}
+    <p>The record stays readable, but views hide it and searches put it last. All that cites it is flagged. You cannot undo this.</p>
+    <label>Reason<input name="reason" placeholder="what is wrong with it" required autocomplete="off" /></label>`,
+  run: async (form) => {
+    const reason = typed(form, "reason");
+    if (!reason) throw mistake("the reason is empty", "tell those who relied on the record what is wrong with it");
+    await post(session, "invalidate", { ref, reason });
+    return `Invalidated ${ref}.`;
+  },
+});
+
+/** @param {Opened} record @param {Session} session */
+export function invalidateAction(record, session) {
+  const roles = record.author === session.me?.principal ? WRITERS : [...LEADS, "supervisor"];
+  const possible = !record.invalidated && !record.ref.startsWith("file:") && !session.scope && !session.counts?.closed;
+  return (
+    possible &&
+    hasRole(session, roles) &&
+    h(Action, { label: "Invalidate", subject: record.ref, roles, question: (now) => question(record, now) })
+  );
+}

@@ -1,0 +1,67 @@
+// Listing the keys of several namespaces, and reading their values no more often than they change.
+import { useLive, useSession } from "../live.js";
+
+/** A star in `text` is a character like any other. @param {string} glob @param {string} text */
+function coversSegment(glob, text) {
+  const [first, ...parts] = glob.split("*");
+  const last = parts.pop();
+  if (last === undefined) return glob === text;
+  let at = first.length;
+  for (const part of parts) {
+    at = text.indexOf(part, at);
+    if (at < 0) return false;
+    at += part.length;
+  }
+  return text.startsWith(first) && text.slice(at).endsWith(last);
+}
+
+/**
+ * Returns a pattern within `limit` for the keys that both match, or none. It is wider than `pattern` only where neither
+ * of two segments with stars covers the other.
+ * @param {string} pattern @returns {string[]}
+ */
+export function narrowed(pattern, limit = "**") {
+  const [ours, theirs] = [pattern.split("/"), limit.split("/")];
+  const both = [];
+  for (const [i, a] of ours.slice(0, theirs.length).entries()) {
+    const b = theirs[i];
+    if (a === "**" || b === "**") return [[...both, ...(a === "**" ? theirs : ours).slice(i)].join("/")];
+    if (coversSegment(b, a)) both.push(a);
+    else if (coversSegment(a, b) || (a.includes("*") && b.includes("*"))) both.push(b);
+    else return [];
+  }
+  return ours.length === theirs.length ? [both.join("/")] : [];
+}
+
+/** @param {string[]} patterns @param {string} key */
+export const anyMatches = (patterns, key) => patterns.some((pattern) => narrowed(pattern, key).length > 0);
+
+/** Merges the listings of some patterns into one page. @param {Get} get @param {string[]} patterns @param {number} limit @returns {Promise<KeyPage>} */
+export async function listKeys(get, patterns, limit, after = "") {
+  /** @type {KeyPage[]} */
+  const pages = await Promise.all([...new Set(patterns)].map((pattern) => get("keys", { pattern, limit, after })));
+  const byKey = new Map(pages.flatMap((page) => page.keys.map((row) => [row.key, row])));
+  const rows = [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  // The page ends with the first listing that is cut short, or the next page would skip that one's keys.
+  const [next] = [...pages.flatMap((page) => page.next ?? []), ...(rows.length > limit ? [rows[limit - 1].key] : [])].sort();
+  return { keys: rows.filter((row) => !next || row.key <= next), next };
+}
+
+/**
+ * The board records each read of a value, and that is itself a change. So this watches the key's row in a listing.
+ * @param {string} key @param {Params} page @param {number} invalidations
+ * @returns {Loaded<{stamp: string, count?: number, versions: Entry[], has_more?: boolean}>}
+ */
+export const useVersions = (key, page, invalidations) =>
+  useLive(
+    async (get, previous) => {
+      const [row] = (await listKeys(get, [key], 1)).keys;
+      const stamp = JSON.stringify([row, invalidations]);
+      if (stamp === previous?.stamp) return previous;
+      /** @type {{versions: Entry[]}} */
+      const history = row ? await get(`history/${key}`, page) : { versions: [] };
+      return { ...history, stamp, count: row?.count };
+    },
+    [key, page],
+    { on: `${useSession().counts?.rev} ${invalidations}` },
+  );

@@ -1,0 +1,39 @@
+// What the cards of the screen Board share.
+import { visible } from "../format.js";
+import { previewOf } from "../previews.js";
+import { currentRoute, href } from "../route.js";
+import { useLayoutEffect, useRef } from "../third_party/hooks.js";
+import { badge, html } from "../widgets.js";
+
+const EXCERPT_CHARACTERS = 600;
+
+/** Links to this screen, and stays on the pages that its lists show. @param {Params} changes */
+export const hrefHere = (changes) => href("board", { ...currentRoute().params, ...changes });
+
+/** Opens a record beside the list. @param {string} ref @param {Params} [keep] */
+export const recordLink = (ref, label = ref, keep = {}) =>
+  html`<a class="key" href=${hrefHere({ ...keep, ref, links: "" })} aria-current=${currentRoute().params.ref === ref}>${visible(label)}</a>`;
+
+/** @param {Mark} mark */
+export function markBadge({ invalidated, rests_on_invalidated, rests_on_unknown }) {
+  if (invalidated) return badge("invalidated");
+  return rests_on_invalidated ? badge("rests_on_invalidated") : rests_on_unknown && badge("sources_unknown");
+}
+
+/** The start of a value. @param {Entry} entry */
+export function excerpt({ value, bytes }) {
+  const text = JSON.stringify(value);
+  return previewOf({ text: text.slice(0, EXCERPT_CHARACTERS), bytes, truncated: text.length > EXCERPT_CHARACTERS });
+}
+
+/** Brings the keyboard and a narrow screen to a card when the user has chosen what it shows. @param {unknown} choice */
+export function useFocusOn(choice) {
+  const box = useRef(/** @type {HTMLElement | null} */ (null));
+  useLayoutEffect(() => {
+    const heading = box.current?.querySelector("h2");
+    if (!choice || !heading) return;
+    heading.tabIndex = -1;
+    heading.focus();
+  }, [choice]);
+  return box;
+}

@@ -1,0 +1,98 @@
+// One record in full, with what it cites and what cites it.
+import { mistake } from "../actions/fields.js";
+import { invalidateAction } from "../actions/invalidate.js";
+import { number, shortRef, visible } from "../format.js";
+import { useLive, useSession } from "../live.js";
+import { href, hrefOfRef } from "../route.js";
+import { h } from "../third_party/preact.js";
+import { age, badge, card, empty, html, refLink, show, valueBlock, warnings } from "../widgets.js";
+import { anyMatches } from "./keys.js";
+import { hrefHere, markBadge, recordLink, useFocusOn } from "./parts.js";
+
+/** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
+async function readMessage(get, ref) {
+  /** @type {{message?: Message}} */
+  const { message: m } = await get(`transcript/citations/${ref.slice("msg:".length)}`, { raw: true });
+  if (!m) throw mistake(`the board does not have ${ref}`, "search for its words, which a digest may have");
+  const note =
+    (m.superseded_by && `msg:${m.superseded_by} supersedes it.`) ||
+    (m.archived_by ? `It is archived, and msg:${m.archived_by} is its digest.` : "");
+  const thread = href("transcript", { desk: m.desk, thread: m.parent ?? m.sequence });
+  return { ...m, ref, author: m.author.id, value: m.content, note, home: ["Open its thread", thread] };
+}
+
+/** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
+async function readFile(get, ref) {
+  /** @type {[Trace, {version: number, file?: {text?: string}}]} */
+  const [{ record }, { version, file }] = await Promise.all([get("trace", { ref, limit: 1 }), get(`files/${ref.split(/[:@]/)[1]}`)]);
+  const note = version === record.version ? "" : `The file has changed since. This is the text of version ${version}.`;
+  return { ...record, ref, value: file?.text ?? "", note, home: ["Open it under Files", hrefOfRef(ref)] };
+}
+
+/** @param {Get} get @param {string} ref @param {string[]} spaces @returns {Promise<Opened>} */
+async function readRecord(get, ref, spaces) {
+  if (ref.startsWith("msg:")) return readMessage(get, ref);
+  if (ref.startsWith("file:")) return readFile(get, ref);
+  /** @type {Entry} */
+  const e = await get(`keys/${ref}`);
+  const exact = `${e.key}@${e.version}`;
+  const key = e.for_claim?.key ?? e.key;
+  if (anyMatches(spaces, e.key)) return { ...e, ref: exact, home: ["Open its topic", href("board", { topic: e.key, ref: exact })] };
+  return { ...e, ref: exact, home: [`Open ${key}`, href("item", { key })] };
+}
+
+/** A trace marks only what is invalidated itself, but all that cites a wrong record rests on it. @param {TraceRow} row @param {Mark} traced */
+function citation({ ref, cites_it, distance, gone, author, invalidated }, traced) {
+  const flagged = cites_it && (traced.invalidated || traced.rests_on_invalidated);
+  const about = [author, gone && "no longer kept", distance > 1 && `${distance} steps away`].filter(Boolean);
+  return html`<li key=${ref}>${author ? recordLink(shortRef(ref)) : refLink(shortRef(ref))}<small>${about.join(" · ")}</small>
+    ${markBadge({ invalidated }) || (flagged && badge("rests_on_invalidated"))}</li>`;
+}
+
+/** @param {{name: string}} props */
+function Citations({ name }) {
+  const { params, counts } = useSession();
+  const { links } = params;
+  /** @type {Loaded<Trace>} */
+  const trace = useLive((get) => get("trace", { ref: name, after: links }), [name, links], { on: counts?.rev, everyMs: 2000 });
+  return show(trace, ({ record, rows, next, truncated }) => {
+    const paged = Boolean(links || next);
+    const ways = ["Cites", "Cited by"].map((title) => {
+      const found = rows.filter((row) => row.cites_it === (title === "Cited by"));
+      return html`<article><h3>${title} ${found.length ? number(found.length) : "nothing"}${paged && " on this page"}</h3>
+        ${found.length > 0 && html`<ul>${found.map((row) => citation(row, record))}</ul>`}</article>`;
+    });
+    return html`${ways}${truncated && empty("The trace stops at the nearest records. Open one of them to go further.")}
+      ${paged && html`<footer>${links && html`<a href=${hrefHere({ links: "" })}>First citations</a>`}${next && html`<a href=${hrefHere({ links: next })}>More citations</a>`}</footer>`}`;
+  });
+}
+
+/** The node traces nothing for a token with a key scope. @param {Opened} record */
+const ownCitations = ({ cites }) => html`<article>
+  <h3>Cites ${cites?.length ?? "nothing"}</h3>
+  ${cites && html`<ul>${cites.map((ref) => html`<li>${ref.startsWith("kv:") ? recordLink(shortRef(ref)) : refLink(ref)}</li>`)}</ul>`}
+  <small>To see what cites this record or to invalidate it, sign in with a token for the whole board.</small>
+</article>`;
+
+/** The keyboard goes on from the link that opened the record. */
+const focusOpener = () => /** @type {HTMLElement | null} */ (document.querySelector("main .key[aria-current=true]"))?.focus();
+
+/** @param {{name: string, spaces: string[], invalidations: number}} props */
+export function RecordCard({ name, spaces, invalidations }) {
+  const session = useSession();
+  const loaded = useLive((get) => readRecord(get, name, spaces), [name], { on: invalidations });
+  /** @param {Opened} record */
+  const body = (record) => html`<article class=${typeof record.value === "string" && !name.startsWith("file:") ? "words" : ""}>
+      <small>${record.author} · ${age(record.time)}${record.source && html` · from <bdi>${visible(record.source)}</bdi>`}</small>
+      ${warnings(record)}${record.note && html`<p class="notice warn">${record.note}</p>`}
+      ${record.summary && html`<b>${visible(record.summary)}</b>`}
+      ${valueBlock(record.value)}
+      <div class="toolbar"><a href=${record.home[1]}>${record.home[0]}</a>${invalidateAction(record, session)}</div>
+    </article>
+    ${session.scope ? ownCitations(record) : h(Citations, { name: record.ref })}`;
+  return html`<div class="record" ref=${useFocusOn(name)}>${card(
+    visible(loaded.data?.ref ?? name),
+    show(loaded, body),
+    html`<a href=${hrefHere({ ref: "", links: "" })} onClick=${focusOpener}>Close</a>`,
+  )}</div>`;
+}

@@ -1,0 +1,88 @@
+// The keys of the append namespaces, and the findings of one of them.
+import { number, plural, visible } from "../format.js";
+import { useLive, useSession } from "../live.js";
+import { href } from "../route.js";
+import { useRef } from "../third_party/hooks.js";
+import { h } from "../third_party/preact.js";
+import { age, card, empty, html, pager, show } from "../widgets.js";
+import { anyMatches, listKeys, narrowed, useVersions } from "./keys.js";
+import { excerpt, hrefHere, markBadge, recordLink, useFocusOn } from "./parts.js";
+
+const TOPICS_SHOWN = 100;
+const FINDINGS_SHOWN = 20;
+
+/** @param {Entry} e */
+function finding(e) {
+  if (e.deleted) return empty(html`${e.author} deleted the findings below ${age(e.time)}.`);
+  return html`<article class="finding" key=${e.version}>
+    <header>${recordLink(`${e.key}@${e.version}`, `@${e.version}`, { topic: e.key })}
+      <small>${e.author} · ${age(e.time)}${e.cites && ` · cites ${e.cites.length}`}</small>${markBadge(e)}</header>
+    ${e.summary && html`<b class="clamp"><bdi>${visible(e.summary)}</bdi></b>`}
+    <p class="clamp tall">${excerpt(e)}</p>
+  </article>`;
+}
+
+/** @param {{topic: string, invalidations: number}} props */
+function Findings({ topic, invalidations }) {
+  const { before, after, topic: chosen } = useSession().params;
+  const loaded = useVersions(topic, { limit: FINDINGS_SHOWN, before_version: before }, invalidations);
+  const box = useFocusOn(chosen && `${chosen} ${before}`);
+  return html`<div ref=${box}>${card(
+    visible(topic),
+    show(loaded, ({ versions, has_more }) => [
+      versions.length ? versions.map(finding) : empty("This topic has no findings."),
+      pager("before", before, has_more && versions.at(-1)?.version, { topic, after, ref: "" }),
+    ]),
+    loaded.data?.count && html`<small>${plural(loaded.data.count, "finding")}</small>`,
+  )}</div>`;
+}
+
+/** @param {string[]} spaces @param {string[]} patterns @param {Session} session */
+function howToStart(spaces, patterns, { board, params, scope }) {
+  if (!spaces.length) {
+    return empty(html`This board has no append namespace. An operator adds one:${" "}
+      <code>raftboard board settings 'findings/*:mode=append' -b ${board}</code>`);
+  }
+  if (params.pattern || !patterns.length) return empty(`No topic matches ${visible(params.pattern ?? scope)}.`);
+  const key = (patterns.find((pattern) => pattern.startsWith("findings/")) ?? patterns[0]).replace(/\*+/g, "api");
+  return html`<article>
+    <p>Nobody has recorded a finding yet. Agents append what they learn to a topic, and search the board before they start.</p>
+    <pre>raftboard append ${key} --text 'The API allows 100 calls a minute.' -b ${board}</pre>
+    <p><a href=${href("connect")}>Connect an agent.</a></p>
+  </article>`;
+}
+
+/** @param {{spaces: string[], invalidations: number}} props */
+export function Topics({ spaces, invalidations }) {
+  const session = useSession();
+  const { pattern = session.scope, after, topic: chosen } = session.params;
+  const patterns = spaces.flatMap((space) => narrowed(space, pattern));
+  const listing = useLive((get) => listKeys(get, patterns, TOPICS_SHOWN, after), [patterns, after], {
+    on: session.counts?.rev,
+    everyMs: 2000,
+  });
+  const rows = listing.data?.keys.filter((row) => anyMatches(spaces, row.key)) ?? [];
+  // The topic that was written last opens by itself, and must not change while somebody reads it.
+  const opened = useRef("");
+  opened.current ||= rows.toSorted((a, b) => b.rev - a.rev)[0]?.key;
+  const topic = chosen ?? opened.current;
+  if (!topic && !after && !listing.data?.next) {
+    return card(
+      "Findings",
+      show(listing, () => howToStart(spaces, patterns, session)),
+    );
+  }
+  /** @param {KeyRow} row */
+  const link = ({ key, count = 0 }) =>
+    html`<a key=${key} href=${hrefHere({ topic: key, before: "", ref: "", links: "" })} aria-current=${key === topic}>${key} <small>${number(count)}</small></a>`;
+  return html`<div class="topics">
+    ${card(
+      "Topics",
+      show(listing, ({ next }) => [
+        rows.length ? html`<nav aria-label="Topics">${rows.map(link)}</nav>` : empty("This page has no topics."),
+        pager("after", after, next),
+      ]),
+    )}
+    ${topic && h(Findings, { topic, invalidations })}
+  </div>`;
+}

@@ -1,0 +1,43 @@
+import { Aims } from "../board/aims.js";
+import { HitList } from "../board/hits.js";
+import { RecordCard } from "../board/record.js";
+import { Topics } from "../board/topics.js";
+import { triggerCard, waitingNotice } from "../board/triggers.js";
+import { useChanges, useLive, useSession } from "../live.js";
+import { h } from "../third_party/preact.js";
+import { card, empty, filters, html, show } from "../widgets.js";
+
+export function Board() {
+  const { board, params, counts, me, scope, cluster } = useSession();
+  const pace = { on: counts?.rev, everyMs: 3000 };
+  const hasKeys = !counts?.without.includes("kv");
+  const hasTriggers = !counts?.without.includes("lease") && (cluster?.level ?? 0) >= 4;
+  /** @type {Loaded<{namespaces: Namespace[]}>} */
+  const schema = useLive((get) => get("schema"), [], pace);
+  /** @type {Loaded<{triggers: Trigger[]}>} */
+  const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], pace);
+  // These change the marks of records whose own keys stay as they are.
+  const invalidations = useChanges({ kind: ["invalidate", "supersede"], pattern: me?.keys });
+  /** @param {{namespaces: Namespace[]}} settings */
+  const content = ({ namespaces }) => {
+    const spaces = namespaces.filter((space) => space.mode === "append").map((space) => space.pattern);
+    const topics = hasKeys
+      ? h(Topics, { key: params.pattern ?? scope, spaces, invalidations })
+      : card("Findings", empty("This board has keys turned off. You can search its messages and files."));
+    return html`
+      ${hasKeys && h(Aims, { namespaces, invalidations })}
+      ${filters(
+        [
+          ["text", "What is known about", "words in findings, results, messages or files"],
+          ["pattern", "Key pattern", scope ?? "findings/**"],
+        ],
+        { topic: "", ref: "", links: "" },
+      )}
+      <div class="board">
+        ${params.text ? h(HitList, {}) : topics}
+        ${params.ref && h(RecordCard, { key: params.ref, name: params.ref, spaces, invalidations })}
+      </div>
+      ${hasTriggers && show(listed, ({ triggers }) => triggerCard(triggers, board))}`;
+  };
+  return html`${waitingNotice(listed.data?.triggers ?? [], board)}${show(schema, content)}`;
+}
