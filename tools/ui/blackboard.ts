@@ -30,7 +30,7 @@ export function blackboardTests() {
     await tabTo(page, "Invalidate findings/database@2");
     await page.getByLabel("Reason").fill("That log is from staging.");
     await confirm(page, "Invalidated by alice. That log is from staging.");
-    await see(page.locator(".record li", { hasText: "decisions@1" }), "rests on invalidated");
+    await see(page.locator(".record li", { hasText: "decisions@1" }), "flagged");
     for (const each of [page, observer, scoped]) await see(each.locator(".finding", { hasText: "A pool of 20" }), "rests on invalidated");
     await audit(page, "board");
     await follow(page, "Close");

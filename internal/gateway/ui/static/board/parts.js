@@ -27,11 +27,11 @@ export function excerpt({ value, bytes }) {
 }
 
 /** Brings the keyboard and a narrow screen to a card when the user has chosen what it shows. @param {unknown} choice */
-export function useFocusOn(choice) {
+export function useFocusOn(choice, wanted = true) {
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => {
     const heading = box.current?.querySelector("h2");
-    if (!choice || !heading) return;
+    if (!choice || !wanted || !heading) return;
     heading.tabIndex = -1;
     heading.focus();
   }, [choice]);

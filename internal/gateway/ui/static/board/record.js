@@ -44,9 +44,9 @@ async function readRecord(get, ref, spaces) {
 /** A trace marks only what is invalidated itself, but all that cites a wrong record rests on it. @param {TraceRow} row @param {Mark} traced */
 function citation({ ref, cites_it, distance, gone, author, invalidated }, traced) {
   const flagged = cites_it && (traced.invalidated || traced.rests_on_invalidated);
-  const about = [author, gone && "no longer kept", distance > 1 && `${distance} steps away`].filter(Boolean);
+  const about = [author, gone && "no longer kept", distance > 1 && `${distance} steps`].filter(Boolean);
   return html`<li key=${ref}>${author ? recordLink(shortRef(ref)) : refLink(shortRef(ref))}<small>${about.join(" · ")}</small>
-    ${markBadge({ invalidated }) || (flagged && badge("rests_on_invalidated"))}</li>`;
+    ${markBadge({ invalidated }) || (flagged && badge("flagged"))}</li>`;
 }
 
 /** @param {{name: string}} props */

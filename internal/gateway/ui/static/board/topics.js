@@ -24,9 +24,9 @@ function finding(e) {
 
 /** @param {{topic: string, invalidations: number}} props */
 function Findings({ topic, invalidations }) {
-  const { before, after, topic: chosen } = useSession().params;
+  const { before, after, topic: chosen, ref } = useSession().params;
   const loaded = useVersions(topic, { limit: FINDINGS_SHOWN, before_version: before }, invalidations);
-  const box = useFocusOn(chosen && `${chosen} ${before}`);
+  const box = useFocusOn(chosen && `${chosen} ${before}`, !ref); // an open record gets the focus
   return html`<div ref=${box}>${card(
     visible(topic),
     show(loaded, ({ versions, has_more }) => [
@@ -62,7 +62,7 @@ export function Topics({ spaces, invalidations }) {
     everyMs: 2000,
   });
   const rows = listing.data?.keys.filter((row) => anyMatches(spaces, row.key)) ?? [];
-  // The topic that was written last opens by itself, and must not change while somebody reads it.
+  // The listed topic that was written last opens by itself, and must not change while somebody reads it.
   const opened = useRef("");
   opened.current ||= rows.toSorted((a, b) => b.rev - a.rev)[0]?.key;
   const topic = chosen ?? opened.current;
@@ -74,7 +74,8 @@ export function Topics({ spaces, invalidations }) {
   }
   /** @param {KeyRow} row */
   const link = ({ key, count = 0 }) =>
-    html`<a key=${key} href=${hrefHere({ topic: key, before: "", ref: "", links: "" })} aria-current=${key === topic}>${key} <small>${number(count)}</small></a>`;
+    html`<a key=${key} href=${hrefHere({ topic: key, before: "", ref: "", links: "" })} aria-current=${key === topic}>
+      <span>${key.split(/(?<=\/)/).map((segment) => html`${segment}<wbr />`)}</span> <small>${number(count)}</small></a>`;
   return html`<div class="topics">
     ${card(
       "Topics",
