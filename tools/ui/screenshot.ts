@@ -15,6 +15,7 @@ const { page } = await openTab(`${origin}/ui/#/evaluation/now`, operator, {
 });
 await page.waitForSelector("main:has(.plot):not(:has([aria-busy]))");
 await page.screenshot({ path: "dashboard.png" });
+await page.setViewportSize({ width: 1360, height: 972 });
 await page.goto(`${origin}/ui/#/incident/board?topic=findings/database&ref=findings/database@2`);
 await page.waitForSelector("main:has(.record li):not(:has([aria-busy]))");
 await page.screenshot({ path: "board.png" });
