@@ -213,7 +213,7 @@ func neverRan(r *boardpb.Result) bool {
 	case boardpb.Code_CODE_NOT_FOUND, boardpb.Code_CODE_FORBIDDEN:
 		return r.Loop != "" // the loop is not there, or another's
 	}
-	return false
+	return r.WaitsForJob() // the node sends it again once the board has settled
 }
 
 type compactAnswer struct {

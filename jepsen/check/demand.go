@@ -66,6 +66,9 @@ func Demanded(run history.Run) Demand {
 	case "locks":
 		d.Kinds = []history.Kind{history.Lock, history.ForceUnlock, history.Send, history.Inbox, history.MarkRead}
 		d.States = []State{LockServed, LockCovered, LockForced, LockExpired, LockItemCompleted, LockItemCancelled, LockItemExpired}
+	case "triggers":
+		d.Kinds = []history.Kind{history.Append, history.Txn, history.AddTrigger}
+		d.States = []State{FiredAtOnce, FiredExisting, RefusedTxn, UnmatchedWrite, CitedCause}
 	}
 	for _, nemesis := range strings.Split(run.Nemesis, ",") {
 		d.Faults = append(d.Faults, faultsOf(nemesis))

@@ -97,6 +97,8 @@ type expected struct {
 	goals bool   // the harness says how far watchers must get
 
 	values map[string][]held // for snapshots: what each key held
+
+	triggers []*triggerSpan
 }
 
 // must is an event that an accepted command leaves.
@@ -118,7 +120,7 @@ func (n leaseName) compare(m leaseName) int {
 
 func newExpected(board string, a *Order, windows []*Window) *expected {
 	x := &expected{byRev: map[uint64][]*history.Applied{}, expired: map[leaseName]*Window{}, parked: map[leaseName]*Window{}, order: a, board: board,
-		overran: map[leaseName]*Window{}, told: map[spot]*boardpb.Event{}}
+		overran: map[leaseName]*Window{}, told: map[spot]*boardpb.Event{}, triggers: triggerSpans(board, a)}
 	Leases(a) // it works out which items each cancel, retry and edit took
 	for _, g := range a.allServed() {
 		x.byRev[g.Result.Rev] = append(x.byRev[g.Result.Rev], g)
@@ -245,6 +247,13 @@ func leavesOne(r *history.Applied, op any, res *boardpb.Result) []must {
 			return nil // it ends the lock only if the loop has not locked the path again; K5 and K6 judge that
 		}
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_RELEASE, boardpb.Kind_KIND_UNLOCK}, res.Generation
+	case *boardpb.Command_TriggerAdd:
+		if res.GetTally().GetChanged() == 0 {
+			return nil
+		}
+		m.kinds = []boardpb.Kind{boardpb.Kind_KIND_TRIGGER_ADD}
+	case *boardpb.Command_TriggerRemove:
+		m.kinds = []boardpb.Kind{boardpb.Kind_KIND_TRIGGER_REMOVE}
 	case *boardpb.Command_Reopen:
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_REOPEN}, res.Generation
 	case *boardpb.Command_Unpark:
@@ -297,7 +306,8 @@ func (x *expected) gather(s *stream) (found []Finding) {
 			continue
 		}
 		x.head = max(x.head, e.Rev)
-		if !ofTime(e) && !slices.ContainsFunc(x.byRev[e.Rev], func(r *history.Applied) bool { return caused(r, e) }) {
+		if !ofTime(e) && !postedByTrigger(x.triggers, e) &&
+			!slices.ContainsFunc(x.byRev[e.Rev], func(r *history.Applied) bool { return caused(r, e) }) {
 			found = append(found, violation("F7", "watcher %s was told of a %v of %s at rev %d that was never applied", s.watcher, kindWord(e.Kind), e.Key, e.Rev))
 			continue
 		}

@@ -44,6 +44,7 @@ func FiguresOf(h *history.History, a *Order) (f Figures) {
 	for _, g := range a.allServed() {
 		f.count(g)
 	}
+	f.Posted += postedForVerifiers(h, a)
 	if n := f.Sets + f.Conflicts; n > 0 {
 		f.ConflictRate = float64(f.Conflicts) / float64(n)
 	}

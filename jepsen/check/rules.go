@@ -11,8 +11,8 @@ type Rule struct {
 // Rules lists all codes. The letter is a subject: G the nodes and the run as a whole, D digests,
 // R registers and single answers, S repeats, A appended lists, T transactions, L leases, Q
 // queued work, F feeds, H reads that are stale or fresh, E shared files that are edited, U what was
-// uttered on desks, B members, I authors, K locks on paths.
-func Rules() []Rule { return slices.Concat(boardRules(), mediumRules(), lockRules()) }
+// uttered on desks, B members, I authors, K locks on paths, P what triggers post.
+func Rules() []Rule { return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules()) }
 
 func boardRules() []Rule {
 	return []Rule{
@@ -126,6 +126,17 @@ func lockRules() []Rule {
 		{"K4", "a lock for an item ends in the commit that ends the item's lease"},
 		{"K5", "a client believes in a lock that has ended, or that overlaps another's, only if it was paused or an operator took its lock or its item"},
 		{"K6", "no path is held or awaited at the end"},
+	}
+}
+
+// triggerRules are those of the items that triggers post.
+func triggerRules() []Rule {
+	return []Rule{
+		{"P1", "a matching write has exactly one item of each trigger, if it was acknowledged or is on the board"},
+		{"P2", "a write that was refused, is not on the board or does not match has no item"},
+		{"P3", "an item names the ref, key and author of its write, and its poster is who added the trigger"},
+		{"P4", "the verifiers' items get results, and each result cites the item's cause"},
+		{"P5", "the feed has one post for each item of a trigger, at its rev, and no other"},
 	}
 }
 

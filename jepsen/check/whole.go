@@ -90,6 +90,8 @@ func (e *evidence) ofWorkload() []Finding {
 		return Transcript(e.History, e.order)
 	case "locks":
 		return e.locks()
+	case "triggers":
+		return e.triggers()
 	}
 	return []Finding{invalid("no checker knows the workload %q", e.Run.Workload)}
 }

@@ -75,6 +75,9 @@ const (
 	Send     Kind = "send" // a message to some inboxes
 	Inbox    Kind = "inbox"
 	MarkRead Kind = "mark_read"
+
+	AddTrigger    Kind = "trigger_add"
+	RemoveTrigger Kind = "trigger_remove"
 )
 
 // Reads says that an operation leaves nothing behind.

@@ -52,6 +52,7 @@ func rows() []string {
 		"files        o # o # # o . . . o . o . .",
 		"transcript   o # o # # o . . . o . o . .",
 		"locks        o # # # # o o o # o o # o o",
+		"triggers     o # o # # o o o o o . # o .",
 		"lease-http   o # o o # o . . o o . o . .",
 		"work-http    o # o # o o . . o o . o . .",
 		"retry-http   o o # # o o . . o o . o . .",

@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Workload is a kind of load, W1 to W14.
+// Workload is a kind of load, W1 to W15.
 type Workload interface {
 	Name() string
 	// Settings of the board that it works on.
@@ -21,7 +21,7 @@ type Workload interface {
 	Run(ctx context.Context, e Env) error
 }
 
-// all lists the workloads in the order W1 to W14, and then those that also run over HTTP.
+// all lists the workloads in the order W1 to W15, and then those that also run over HTTP.
 func all() []Workload {
 	return []Workload{
 		Register{Clients: 5, Keys: 3},
@@ -38,6 +38,7 @@ func all() []Workload {
 		Files{Members: 5, Drafts: 3, Logs: 2},
 		Transcript{Speakers: 5},
 		Locks{Workers: 6},
+		Triggers{Scouts: 4, Verifiers: 2, Backlog: 600},
 		overHTTP{Lease{}},
 		overHTTP{Work{Backlog: 1050, Steered: true}},
 		overHTTP{Retry{}},

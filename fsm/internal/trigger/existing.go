@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 // catchUp is one step through what was there before a trigger. Every later event fires by itself, so a step takes only
@@ -57,6 +58,9 @@ func (c *catchUp) writes() {
 			return false
 		}
 		items := c.x.ItemsBefore(key, c.trigger.Rev)
+		if planted.Bug("M62") { // the bug: it takes what the key holds now
+			items = c.x.ItemsBefore(key, c.x.Rev())
+		}
 		if key == c.trigger.FromKey {
 			items = items.Slice(items.Find(c.trigger.FromNumber), items.Len())
 		}

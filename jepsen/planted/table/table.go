@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(), triggers())
 }
 
 // ByName finds one.
@@ -268,5 +268,13 @@ func team() []Mutant {
 			Workloads: locks, Nemeses: faults, Fires: list("K6"), Driver: Sim},
 		{Name: "M59", What: "an inbox skips the message after its read position", Where: "fsm/transcript/inbox.go",
 			Workloads: locks, Nemeses: faults, Fires: list("U7"), Driver: Sim},
+	}
+}
+
+// triggers are the bugs of the items that triggers post.
+func triggers() []Mutant {
+	return []Mutant{
+		{Name: "M62", What: "a trigger that goes through what exists also takes the writes that it has fired for", Where: "fsm/internal/trigger/existing.go",
+			Workloads: list("triggers"), Nemeses: list("kill"), Fires: list("P1"), Driver: Sim},
 	}
 }

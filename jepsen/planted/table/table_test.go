@@ -95,8 +95,8 @@ func TestEveryRowSaysWhatShowsIt(t *testing.T) {
 			t.Errorf("%s is not found by its name", m.Name)
 		}
 	}
-	if len(numbers) != 61 {
-		t.Errorf("%d numbers, want M1 to M61", len(numbers))
+	if len(numbers) != 62 {
+		t.Errorf("%d numbers, want M1 to M62", len(numbers))
 	}
 	if _, ok := table.ByName("M99"); ok {
 		t.Error("a bug that is none is found")

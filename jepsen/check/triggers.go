@@ -1,0 +1,202 @@
+package check
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+)
+
+// The states that only triggers lead to.
+const (
+	FiredAtOnce    State = "item in the commit of its write"
+	FiredExisting  State = "item for a write before its trigger"
+	RefusedTxn     State = "txn refused after a matching write"
+	UnmatchedWrite State = "write that no trigger matches"
+	CitedCause     State = "result that cites its cause"
+)
+
+// workedOn begins the keys of the items that the workload's verifiers claim.
+const workedOn = "claims/"
+
+// postedForVerifiers counts those items, which no client posts.
+func postedForVerifiers(h *history.History, a *Order) (n int) {
+	spans := triggerSpans(h.Run.Board, a)
+	if len(spans) == 0 {
+		return 0
+	}
+	for _, e := range eventsOf(h) {
+		if postedByTrigger(spans, e) && strings.HasPrefix(e.Key, workedOn) {
+			n++
+		}
+	}
+	return n
+}
+
+// triggers is what W15 is judged by.
+func (e *evidence) triggers() []Finding {
+	_, found := Triggers(e.History, e.order)
+	return append(found, Feed(e.History, e.order, e.windows)...)
+}
+
+// Triggers compares what writers were told with the items on the final board (P1 to P5). It takes from A only when
+// each trigger existed. It needs writes whose values are unique and never overwritten.
+func Triggers(h *history.History, a *Order) (map[State]int, []Finding) {
+	if len(h.Finals) == 0 {
+		return nil, []Finding{invalid("nobody read the items of the triggers at the end")}
+	}
+	c := &firingCheck{spans: triggerSpans(h.Run.Board, a), met: map[State]int{}, written: map[string]*boardpb.Entry{},
+		byRef: map[string]*boardpb.Entry{}, leases: map[string]*boardpb.Lease{}, items: map[string][]firedItem{}, postedAt: map[string]uint64{}}
+	for _, f := range h.Finals {
+		if f.Reader == h.Finals[0].Reader { // G4 compares the nodes
+			c.read(f)
+		}
+	}
+	for i := range h.Ops {
+		switch op := &h.Ops[i]; op.Kind {
+		case history.Set, history.Append:
+			c.judgeWrite(op, op.Key, op.Args.Value)
+		case history.Txn:
+			for _, part := range op.Args.Parts {
+				c.judgeWrite(op, part.Key, part.Value)
+			}
+		}
+	}
+	for _, value := range slices.Sorted(maps.Keys(c.items)) {
+		c.say(violation("P2", "%s is an item for the value %q, which nobody sent", c.items[value][0].entry.Key, value))
+	}
+	c.judgeFeed(eventsOf(h))
+	return c.met, c.found
+}
+
+// firingCheck is the final board, sorted for Triggers.
+type firingCheck struct {
+	spans    []*triggerSpan
+	written  map[string]*boardpb.Entry // by value
+	byRef    map[string]*boardpb.Entry
+	leases   map[string]*boardpb.Lease
+	items    map[string][]firedItem // by the value of their cause, until its write is judged
+	postedAt map[string]uint64      // the rev of each item
+	met      map[State]int
+	found    []Finding
+}
+
+type firedItem struct {
+	entry   *boardpb.Entry
+	trigger *triggerSpan // the first that has its prefix
+	input   struct {
+		Ref, Key, Author string
+		Value            json.RawMessage
+	}
+}
+
+func (c *firingCheck) say(f Finding) { c.found = append(c.found, f) }
+
+func versionRef(e *boardpb.Entry) string { return fmt.Sprintf("%s@%d", e.Key, e.Version) }
+
+func (c *firingCheck) read(f history.Final) {
+	if f.Lease != nil {
+		c.leases[f.Lease.Key] = f.Lease
+	}
+	e := f.Entry
+	if e == nil {
+		return
+	}
+	at := slices.IndexFunc(c.spans, func(s *triggerSpan) bool { return strings.HasPrefix(e.Key, s.prefix) })
+	if at < 0 {
+		c.written[string(e.Value)], c.byRef[versionRef(e)] = e, e
+		return
+	}
+	item := firedItem{entry: e, trigger: c.spans[at]}
+	if err := json.Unmarshal(e.Value, &item.input); err != nil {
+		c.say(violation("P3", "the input of %s cannot be read: %v", e.Key, err))
+	}
+	value := string(item.input.Value)
+	c.items[value], c.postedAt[e.Key] = append(c.items[value], item), e.Rev
+}
+
+// judgeWrite is P1 and P2. The answer says whether a write happened, and without one the board does.
+func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
+	stored, items := c.written[value], c.items[value]
+	delete(c.items, value)
+	rev, happened := op.Result.Rev, op.Outcome == history.OK
+	if op.Outcome == history.Info {
+		rev, happened = stored.GetRev(), stored != nil
+	}
+	owed := map[string]bool{}
+	for _, s := range c.spans {
+		if !s.covers(key, rev) {
+			continue
+		}
+		if owed[s.name] = happened; op.Kind == history.Txn && op.Result.Answer == "conflict" {
+			c.met[RefusedTxn]++
+		}
+	}
+	if happened && len(owed) == 0 {
+		c.met[UnmatchedWrite]++
+	}
+	got := map[string]int{}
+	for _, item := range items {
+		switch got[item.trigger.name]++; {
+		case !happened || stored == nil:
+			c.say(violation("P2", "%s is an item for %s, whose write to %s was refused or is not on the board", item.entry.Key, value, key).of(op.ID))
+		case !owed[item.trigger.name]:
+			c.say(violation("P2", "%s is an item for %s, which its trigger did not match at rev %d", item.entry.Key, versionRef(stored), rev).of(op.ID))
+		default:
+			c.judgeInput(op, stored, item)
+			c.judgeResult(op, stored, item.entry)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(owed)) {
+		if owed[name] && got[name] != 1 {
+			c.say(violation("P1", "the trigger %s posted %d items for the write of %s to %s at rev %d", name, got[name], value, key, rev).of(op.ID))
+		}
+	}
+}
+
+// judgeInput is P3. An item may be later than its write, because the budget of a log entry may have been spent.
+func (c *firingCheck) judgeInput(op *history.Op, cause *boardpb.Entry, item firedItem) {
+	switch in, e := item.input, item.entry; {
+	case in.Ref != versionRef(cause) || in.Key != cause.Key || in.Author != cause.Author:
+		c.say(violation("P3", "%s has the input %s, and its cause is %s by %s", e.Key, e.Value, versionRef(cause), cause.Author).of(op.ID))
+	case e.Author != item.trigger.author:
+		c.say(violation("P3", "%s was posted by %s, and its trigger was added by %s", e.Key, e.Author, item.trigger.author).of(op.ID))
+	case e.Rev == cause.Rev:
+		c.met[FiredAtOnce]++
+	case cause.Rev < item.trigger.from:
+		c.met[FiredExisting]++
+	}
+}
+
+// judgeResult is P4. A write without an answer may have arrived after the verifiers left.
+func (c *firingCheck) judgeResult(op *history.Op, cause, item *boardpb.Entry) {
+	switch result := c.byRef[strings.TrimPrefix(c.leases[item.Key].GetResultRef(), "kv:")]; {
+	case result == nil:
+		if op.Outcome == history.OK && strings.HasPrefix(item.Key, workedOn) {
+			c.say(violation("P4", "%s has no result at the end", item.Key).of(op.ID))
+		}
+	case !slices.Contains(result.Cites, "kv:"+versionRef(cause)):
+		c.say(violation("P4", "the result of %s cites %v, and not its cause %s", item.Key, result.Cites, versionRef(cause)).of(op.ID))
+	default:
+		c.met[CitedCause]++
+	}
+}
+
+// judgeFeed is P5. Feed then holds each watcher to these events.
+func (c *firingCheck) judgeFeed(events []*boardpb.Event) {
+	for _, e := range events {
+		if postedByTrigger(c.spans, e) {
+			if c.postedAt[e.Key] != e.Rev {
+				c.say(violation("P5", "the feed has a post of %s at rev %d that the board does not have", e.Key, e.Rev))
+			}
+			delete(c.postedAt, e.Key)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.postedAt)) {
+		c.say(violation("P5", "the feed lacks the post of %s at rev %d", key, c.postedAt[key]))
+	}
+}
