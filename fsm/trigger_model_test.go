@@ -47,6 +47,32 @@ func TestTriggersPostWhatANaiveModelOwes(t *testing.T) {
 	}
 }
 
+// The board takes the later steps by itself, so no answer tells the model of their writes.
+func TestEachStepOfAnEditFiresForItsNewInputs(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postMany(9, &boardpb.Item{Key: "claims/job-%d"})
+	r.must(`op trigger_add {name: "edited" on: "claims/job-*" post: "claims/check-"}`)
+	inSmallSteps(r.fsm)
+	r.must(`op edit_items {items {pattern: "claims/job-*"} value: "2"}`)
+	if r.settle(); r.board().Counts()[0].Ready != 18 {
+		t.Errorf("nine edits left %v", r.board().Counts()[0])
+	}
+}
+
+// The model's results are so small that the reserve has room for their items too.
+func TestAResultIsTakenEvenIfTheReserveHasNoRoomForItsItem(t *testing.T) {
+	const size = 65536
+	r := newRoomyQueue(t)
+	r.must("board.set default max_board=%d claims/* leased ; facts/** append", size)
+	r.must("enqueue claims/job 1")
+	r.must(`op trigger_add {name: "check" on: "claims/job" post: "claims/check-"}`)
+	r.fill()
+	r.must("complete claims/job gen=%d result=%s", r.must("claim claims/job").Generation, jsonOf("", size/state.ResultsReserve*3/4))
+	r.must("board.set default max_board=%d claims/* leased ; facts/** append", 2*size)
+	r.apply(tickCommand())
+	r.must("claim_next claims/check-*")
+}
+
 func (w *triggerWalk) walk() {
 	w.now += 60_000 // past the grace of the election
 	w.loops, w.loop = map[string]string{"w1": w.loop, "w2": w.open("w2", "n")}, ""
@@ -210,7 +236,11 @@ func (w *triggerWalk) endAttempt() {
 		line += `steps {claim_next {pattern: "fired/*"}}}`
 	}
 	line = strings.NewReplacer("IT", fmt.Sprintf("%s gen=%d", l.Key, l.Generation), "N", fmt.Sprint(w.next())).Replace(line)
-	if w.send(w.inLoop(l.Owner, "%s", line), w.items[l.Key].depth); line == "loop.close" {
+	got := w.send(w.inLoop(l.Owner, "%s", line), w.items[l.Key].depth)
+	if got.Code != boardpb.Code_CODE_UNSPECIFIED {
+		w.t.Fatalf("even a full board must take an ending, and %q was answered %v", line, got)
+	}
+	if line == "loop.close" {
 		w.loops[l.Owner] = w.send(w.by(l.Owner, "loop.open n%d ttl=10m", w.next()), 0).Loop
 	}
 }
@@ -277,6 +307,7 @@ func (w *triggerWalk) setCap(bytes uint64) {
 
 // whileFull walks on a board that one large item fills, and then purges that item.
 func (w *triggerWalk) whileFull() {
+	w.add(&modelTrigger{name: "results", on: "*/*", event: "write", maxDepth: 2}, false) // their writes must not be refused
 	w.add(&modelTrigger{name: "probe", on: "probe", event: "write", maxDepth: 1}, false)
 	w.drain()
 	w.must(`enqueue ballast "%s"`, strings.Repeat("x", 200_000))

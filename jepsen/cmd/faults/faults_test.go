@@ -66,7 +66,8 @@ func TestACommandLineThatMakesNoSenseIsNoVerdict(t *testing.T) {
 func TestTheListNamesEveryWorkloadAndEveryNemesis(t *testing.T) {
 	status, out, _ := faults("list")
 	for _, word := range []string{"register", "append", "txn", "lease", "work", "retry", "feed", "stale-reads", "operations", "soak", "author",
-		"files", "transcript", "locks", "triggers", "partition", "bridge", "one-way", "flap", "slow", "replay", "kill", "pause", "power", "disk", "corrupt", "clock", "members",
+		"files", "transcript", "locks", "triggers",
+		"partition", "bridge", "one-way", "flap", "slow", "replay", "kill", "pause", "power", "disk", "corrupt", "clock", "members",
 		"compaction", "cpu", "failpoint"} {
 		if !strings.Contains(out, "\n"+word) {
 			t.Errorf("status %d: %s is not listed in\n%s", status, word, out)
