@@ -27,6 +27,23 @@ func (s Entries) At(i int) *boardpb.Entry { return s.list[i].entry() }
 // Read is At for a walk that uses one message again and again.
 func (s Entries) Read(i int, e *boardpb.Entry) { s.list[i].readEntry(e) }
 
+// Prefetch loads their bytes into the processor's cache. They lie all over the heap, and a walk that reads them one by
+// one waits for each, while these loads overlap. The result only keeps the compiler from dropping them.
+//
+//go:noinline
+func (s Entries) Prefetch() (sum byte) {
+	const cacheLine = 64
+	for _, p := range s.list {
+		sum += byte(p.size)
+	}
+	for _, p := range s.list {
+		for i := int(p.size) - 1; i >= 0; i -= cacheLine {
+			sum += p.text()[i]
+		}
+	}
+	return sum
+}
+
 // Item is Space.Item of one of them, and leaves its Entry to Load.
 func (s Entries) Item(i int, space *Space) Current {
 	return Current{stored: s.list[i], Head: space.Head(s.list[i].key()), Space: int32(space.Number)}

@@ -57,6 +57,9 @@ func (s *records) walk(from string, each func(record) bool) {
 	}
 }
 
+// prefetched is how many versions of a key are fetched from memory together.
+const prefetched = 16
+
 // walkKey visits what a key holds, and those of its older versions that were appended or that an item names.
 func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(record) bool) (more bool) {
 	space, versions := s.b.Schema().Find(key), k.SinceDelete()
@@ -72,6 +75,9 @@ func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(
 		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { return visit(e, false) })
 	}
 	for i := 0; more && i < versions.Len(); i++ {
+		if i%prefetched == 0 {
+			versions.Slice(i, min(i+prefetched, versions.Len())).Prefetch()
+		}
 		versions.Read(i, e)
 		visit(e, i >= older)
 	}

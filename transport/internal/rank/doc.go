@@ -1,6 +1,6 @@
 // Package rank orders texts by how well they match some words, with BM25. It keeps no index: a Ranking reads each text
 // once, and remembers a few bytes of those that match. So a search costs writes nothing, and always sees one revision.
 //
-// words.go splits a text into words, with window.go for speed and unicode.go beyond ASCII. query.go recognizes the words of a query,
+// words.go splits a text into words, with window.go and sieve.go for speed and unicode.go beyond ASCII. query.go recognizes the words of a query,
 // ranking.go scores, snippet.go picks a passage, and jsontext.go decodes values.
 package rank

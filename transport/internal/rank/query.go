@@ -25,7 +25,7 @@ type query struct {
 	terms   map[string]int
 	weights []float64
 	starts  map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
-	sieve   sieve
+	sieve   *sieve
 	recent  [1 << recentBits]recentWord
 }
 
@@ -36,7 +36,7 @@ type recentWord struct {
 }
 
 func parse(text string) *query {
-	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}}
+	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}, sieve: newSieve()}
 	s := splitter{isQuery: true, each: func(word []byte, _ int) { q.add(string(word)) }}
 	s.split([]byte(text))
 	return q
@@ -62,7 +62,8 @@ func (q *query) add(word string) {
 	}
 	for _, start := range starts {
 		if at := mesh([]byte(start)); !slices.Contains(q.starts[at], start) {
-			q.sieve[at], q.starts[at] = true, append(q.starts[at], start)
+			q.sieve.add([]byte(start))
+			q.starts[at] = append(q.starts[at], start)
 		}
 	}
 }

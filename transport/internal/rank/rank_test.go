@@ -76,7 +76,7 @@ func TestTheSieveLosesNoFormOfAWord(t *testing.T) {
 		for _, a := range endings {
 			q := parse(root + a)
 			for _, b := range endings {
-				if word := []byte(root + b); (q.sieve[mesh(word)] && q.termOf(word) == 0) != (stemOf(root+a) == stemOf(root+b)) {
+				if word := []byte(root + b); (q.sieve.words[mesh(word)] && q.termOf(word) == 0) != (stemOf(root+a) == stemOf(root+b)) {
 					t.Errorf("%s%s and %s", root, a, word)
 				}
 			}
@@ -114,11 +114,15 @@ func TestEscapesAreDecoded(t *testing.T) {
 }
 
 func TestWindowsFindTheSameWordsAsAPlainLoop(t *testing.T) {
-	piece := rapid.OneOf(rapid.StringMatching(`[\x00-\x7fé]{0,9}`), rapid.StringMatching(`[a-z0-9]{0,9} `), rapid.Just(strings.Repeat("x", 61)))
+	piece := rapid.OneOf(rapid.StringMatching(`[\x00-\x7fé]{0,9}`), rapid.StringMatching(`[_A-Ca-c][a-c0-1]{0,3} `), rapid.Just(strings.Repeat("x", 61)))
 	rapid.Check(t, func(t *rapid.T) {
 		text := []byte(strings.Join(rapid.SliceOfN(piece, 10, 60).Draw(t, "text"), ""))
 		var got, want []any
 		fast, plain := splitter{each: func(w []byte, at int) { got = append(got, string(w), at) }}, splitter{each: func(w []byte, at int) { want = append(want, string(w), at) }}
+		if rapid.Bool().Draw(t, "sifted") {
+			fast.wanted = parse(string(text[:len(text)/3])).sieve
+			plain.wanted = fast.wanted
+		}
 		fast.split(text)
 		for i := 0; i < len(text); i++ {
 			if classes[text[i]] != 0 {

@@ -41,7 +41,7 @@ type Hit struct {
 func New(text string) *Ranking {
 	q := parse(text)
 	r := &Ranking{query: q, counts: make([]uint32, len(q.weights)), documentsOf: make([]int, len(q.weights))}
-	r.splitter = splitter{wanted: &q.sieve, each: func(word []byte, _ int) {
+	r.splitter = splitter{wanted: q.sieve, each: func(word []byte, _ int) {
 		if term := q.termOf(word); term >= 0 {
 			if r.counts[term]++; r.counts[term] == 1 {
 				r.found = append(r.found, term)

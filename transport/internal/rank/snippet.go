@@ -46,7 +46,7 @@ func (r *Ranking) densest(text []byte, span int) (first, last int) {
 	var window []match
 	var score, best float64
 	weights, counts := r.weights(), make([]int, len(r.counts))
-	s := splitter{wanted: &r.query.sieve, each: func(word []byte, at int) {
+	s := splitter{wanted: r.query.sieve, each: func(word []byte, at int) {
 		term := r.query.termOf(word)
 		if term < 0 {
 			return

@@ -20,21 +20,27 @@ func between(v, low, high uint64) uint64 {
 // gather packs the high bits of eight bytes into one byte.
 func gather(v uint64) uint64 { return (v & highBits) * 0x0002040810204081 >> 56 }
 
-// classify has one bit for each of the first bytes of a text: whether it belongs to a word, and whether it is
-// then anything but a small letter or a digit.
-func classify(text []byte) (inWord, special uint64) {
-	window := new([windowBytes]byte)
-	if len(text) >= windowBytes {
-		window = (*[windowBytes]byte)(text)
-	} else {
-		copy(window[:], text)
+// A window has one byte more, so that each word in it has a second byte to look at.
+type window [windowBytes + 1]byte
+
+// windowAt returns the start of a text, and how many bytes of that count.
+func (s *splitter) windowAt(text []byte) (w *window, size int) {
+	if len(text) > windowBytes {
+		return (*window)(text), windowBytes
 	}
-	for i := uint(0); i < windowBytes && i < uint(len(text)); i += 8 {
-		v := binary.LittleEndian.Uint64(window[i:])
+	s.padded = window{}
+	return &s.padded, copy(s.padded[:], text)
+}
+
+// classify has one bit for each byte: whether it belongs to a word, and whether it is then anything but a small
+// letter or a digit.
+func (w *window) classify(size int) (inWord, special uint64) {
+	for i := (size - 1) &^ 7; i >= 0; i -= 8 {
+		v := binary.LittleEndian.Uint64(w[i&56:])
 		ascii := v &^ highBits
 		others := v | between(ascii, 'A', 'Z') | between(ascii, '_', '_')
-		inWord |= gather(others|between(ascii, 'a', 'z')|between(ascii, '0', '9')) << i
-		special |= gather(others) << i
+		inWord = inWord<<8 | gather(others|between(ascii, 'a', 'z')|between(ascii, '0', '9'))
+		special = special<<8 | gather(others)
 	}
 	return inWord, special
 }

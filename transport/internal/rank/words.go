@@ -41,55 +41,44 @@ type splitter struct {
 	isQuery bool                      // a single character counts only if it has no neighbour
 	length  int                       // words so far, where an identifier counts as its parts
 
+	padded  window
 	letters []rune
 	folded  []byte
 	normal  []byte
 	known   map[rune]string // see appendFolded
 }
 
-// A sieve rules most words out without a lookup.
-type sieve [1 << 16]bool
-
-// mesh is the place of a word in a sieve. Stemming changes the end of a word, and only that of one in ASCII.
-func mesh(word []byte) uint16 {
-	switch n := len(word); {
-	case n == 1:
-		return uint16(word[0])
-	case word[0] < utf8.RuneSelf:
-		return uint16(word[0])<<8 | uint16(word[1])
-	default:
-		return (uint16(word[1])+uint16(word[n-2])*7+uint16(n))<<8 | uint16(word[n-1])
-	}
-}
-
 func (s *splitter) emit(word []byte, at int) {
-	if s.wanted == nil || s.wanted[mesh(word)] {
+	if s.wanted == nil || s.wanted.words[mesh(word)] {
 		s.each(word, at)
 	}
 }
 
 func (s *splitter) split(text []byte) {
 	for at := 0; at < len(text); {
-		inWord, special := classify(text[at:])
-		next := at + windowBytes
-		if next < len(text) { // a word at the end may go on, so it begins the next window
-			cut := bits.LeadingZeros64(^inWord)
-			inWord, next = inWord&(1<<(windowBytes-cut)-1), next-cut
+		w, size := s.windowAt(text[at:])
+		inWord, special := w.classify(size)
+		if at+size < len(text) { // a word at the end may go on, so it begins the next window
+			size -= bits.LeadingZeros64(^inWord)
+			inWord &= 1<<size - 1
 		}
-		if next == at {
-			next = s.splitRun(text, at)
+		if size == 0 {
+			at = s.splitRun(text, at)
+			continue
 		}
-		for inWord != 0 {
-			carried := inWord + inWord&-inWord // the first word's bits become one bit behind it
-			start, end := at+bits.TrailingZeros64(inWord), at+bits.TrailingZeros64(carried)
-			if special&inWord&^carried != 0 {
-				s.splitRun(text, start)
-			} else if s.length++; s.wanted == nil || s.wanted[mesh(text[start:end])] {
-				s.each(text[start:end], start)
+		starts := inWord &^ (inWord << 1)
+		s.length += bits.OnesCount64(starts)
+		for look := s.wanted.sift(w, starts) | special&inWord&^starts; look != 0; {
+			start := bits.Len64(starts&(look^(look-1))) - 1
+			word := inWord &^ (inWord + 1<<start) // the carry runs through the word's bits
+			if look &^= word; special&word == 0 {
+				s.each(text[at+start:at+bits.Len64(word)], at+start)
+			} else {
+				s.length-- // it counts its parts
+				s.splitRun(text, at+start)
 			}
-			inWord &= carried
 		}
-		at = next
+		at += size
 	}
 }
 
