@@ -138,7 +138,9 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		}
 		elected = next
 		d := tryTime(until, n)
-		if req.held {
+		if isSearch(req.read) {
+			d = max(time.Until(until), shortestTry)
+		} else if req.held {
 			d = heldTime(until)
 		}
 		if !own && n > 0 {

@@ -32,8 +32,11 @@ func InProcess(node inprocess.Conn) *Client {
 // callInProcess is Client.call for a single node. It rides out an election, waits for its turn as
 // inprocess.Pace says, and leaves every other reason to wait or to go elsewhere to the gateway's caller.
 func (c *Client) callInProcess(ctx context.Context, req request) (answer, error) {
-	left := c.cfg.NoLeader // waiting for a turn does not use it up
-	if req.held {
+	left := c.cfg.NoLeader       // waiting for a turn does not use it up
+	var searchTime time.Duration // that each try has besides
+	if isSearch(req.read) {
+		req.held, searchTime = false, gatewaySearchTime-left
+	} else if req.held {
 		left = heldTry
 	}
 	if err := c.mayTry(ctx); err != nil {
@@ -48,7 +51,7 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		var cutShort error
 		var delayMs int64
 		res := inprocess.Pace(ctx, func() *boardpb.Result {
-			try, cancel := transfer.WithTimeout(ctx, left)
+			try, cancel := transfer.WithTimeout(ctx, left+searchTime)
 			defer cancel()
 			if ans.sentAt = time.Now(); req.read != nil {
 				ans.read = c.node.Read(try, req.read)
@@ -58,7 +61,7 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 				ans.result, delayMs = applied.Result, applied.ElectionDelayMs
 			}
 			until, _ = try.Deadline()
-			cutShort = try.Err()
+			until, cutShort = until.Add(-searchTime), try.Err()
 			return ans.result
 		})
 		c.lanes.record(cmd, res, false)

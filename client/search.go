@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"time"
 
 	wirepb "raftboard/transport/pb"
 )
@@ -14,10 +15,14 @@ func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions)
 	return resp.GetFind(), at, err
 }
 
-// mayTakeLong tells a read that waits at the node. A search that was tried again would lose its turn and its work.
-func mayTakeLong(req *wirepb.ReadRequest) bool {
-	return req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs() > 0 || req.GetFind() != nil || req.GetView().GetAbout() != ""
+// isSearch tells a read that waits for its turn at the node, and then may take long. One try gets all its time, because a
+// second one would lose the turn and the work.
+func isSearch(req *wirepb.ReadRequest) bool {
+	return req.GetFind() != nil || req.GetView().GetAbout() != ""
 }
+
+// gatewaySearchTime bounds a search over HTTP or MCP, whose caller states no time. Hosts and proxies wait for a minute.
+const gatewaySearchTime = 45 * time.Second
 
 // Search filters keys and items by a substring, status, holder or failure. It returns no values and records no reads, unless the
 // query asks for Previews. A node before 0.3.0 refuses Previews and Failure. To rank by words, use [Board.Find].

@@ -31,10 +31,16 @@ func (l *Lease) Depth() int { return int(l.claimed.GetDepth()) }
 
 type underItemKey struct{}
 
+// underItem is the item that a context names. Without a board, it holds for every board.
+type underItem struct {
+	key   string
+	board *Board
+}
+
 // UnderItem says that the writes made with ctx belong to the work on an item, so that a circle of triggers ends. The
 // context of a [Lease] says so already. The cluster must be at feature level 4.
 func UnderItem(ctx context.Context, key string) context.Context {
-	return context.WithValue(ctx, underItemKey{}, key)
+	return context.WithValue(ctx, underItemKey{}, underItem{key: key})
 }
 
 // underLeases names the shallowest of some items, as the board does for a loop that holds several.
@@ -48,7 +54,7 @@ func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 	if first.Depth() == 0 {
 		return ctx
 	}
-	return UnderItem(ctx, first.Key())
+	return context.WithValue(ctx, underItemKey{}, underItem{first.Key(), first.loop.b})
 }
 
 // itemBehind is the item that ctx names, for a command that can fire a trigger without naming a lease.
@@ -56,7 +62,10 @@ func itemBehind(ctx context.Context, cmd *boardpb.Command) (key string) {
 	switch cmd.Op.(type) {
 	case *boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Txn, *boardpb.Command_Enqueue, *boardpb.Command_Invalidate,
 		*boardpb.Command_Post, *boardpb.Command_EditItems:
-		key, _ = ctx.Value(underItemKey{}).(string)
+		item, _ := ctx.Value(underItemKey{}).(underItem)
+		if b := item.board; b == nil || b.name == cmd.Board && (cmd.Incarnation == "" || cmd.Incarnation == b.Incarnation()) {
+			key = item.key
+		}
 	}
 	return key
 }

@@ -270,7 +270,7 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 			return r
 		}
 	}
-	if r := board.PutOff(x); r != nil && !steer.Continues(x) {
+	if r := cmp.Or(board.PutOff(x), trigger.PutOff(x)); r != nil && !steer.Continues(x) {
 		board.LeaveClosedUnchanged(x)
 		x.Commit()
 		return r

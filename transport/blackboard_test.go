@@ -231,3 +231,23 @@ func TestACircleOfGoWorkersEndsAlsoThroughItemsThatTheyPost(t *testing.T) {
 		}
 	})
 }
+
+func TestCopiesOfWrongOrReplacedTextComeLastAndStayOutOfViews(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ann := guardedCluster(t).teammate("ann", "claims/*", "findings/*", "plan")
+		ann.do(`trigger_add {name: "a" on: "plan" post: "claims/a-"}`, `trigger_add {name: "b" on: "findings/*" post: "claims/b-" event: TRIGGER_EVENT_INVALIDATED}`,
+			`set {key: "plan" value: '"pool pool"'}`, `set {key: "plan" value: "2" overwrite: true}`,
+			`append {key: "findings/a" value: '"pool pool"'}`, `invalidate {ref: "findings/a@1" reason: "no"}`,
+			`append {key: "findings/b" value: '"pool`+strings.Repeat(" x", 99)+`"'}`)
+		if _, hits := ann.find(&wirepb.FindQuery{Text: "pool"}); len(hits) != 4 || hits[0] != "entry findings/b@1" || !slices.Contains(hits, "input claims/a-4@1 superseded") {
+			t.Errorf("got %q", hits)
+		}
+		if v, _, err := ann.View(t.Context(), &wirepb.ViewQuery{About: "pool", Mine: true}, client.ReadOptions{}); !slices.Equal(v.GetShown(), []string{"findings/b@1"}) {
+			t.Errorf("%v, %v", v, err)
+		}
+		if _, err := ann.try(`invalidate {ref: "facts/a@1"}`); !errors.Is(err, client.ErrForbidden) {
+			t.Errorf("outside the scope: %v", err)
+		}
+	})
+}

@@ -166,14 +166,20 @@ func noLonger(a *boardpb.Actor) *boardpb.Result {
 // refusedSince tells that the caller of a claim that waits would not be let in any more. A token that was
 // replaced meanwhile does no harm (TRIALS T-76): another credential of the same principal will do.
 func refusedSince(x *state.Txn, w *boardpb.Wait) *boardpb.Result {
+	_, refused := credentialOfWait(x, w)
+	return refused
+}
+
+// credentialOfWait is refusedSince with the credential that lets the caller in.
+func credentialOfWait(x *state.Txn, w *boardpb.Wait) (string, *boardpb.Result) {
 	if w.Credential == "" {
-		return nil
+		return "", nil
 	}
 	cluster, c := x.Cluster(), command(x, w)
 	c.Actor.Credential = w.Credential
 	refused := Admit(cluster, c.Actor, reachOf(c))
 	if refused == nil {
-		return nil
+		return w.Credential, nil
 	}
 	for _, other := range cluster.Credentials {
 		if other.Principal != w.Principal {
@@ -181,10 +187,10 @@ func refusedSince(x *state.Txn, w *boardpb.Wait) *boardpb.Result {
 		}
 		c.Actor.Credential, c.Actor.Roles = other.Id, other.Roles
 		if MayAct(cluster, c) == nil && Permit(c) == nil {
-			return nil
+			return other.Id, nil
 		}
 	}
-	return refused
+	return "", refused
 }
 
 const fieldScope = "scope"

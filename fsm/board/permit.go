@@ -69,7 +69,13 @@ func MayAct(cluster *boardpb.ClusterRecord, c *boardpb.Command) *boardpb.Result 
 			return r
 		}
 	} else if c.Actor.GetCredential() != "" {
-		if r := Admit(cluster, c.Actor, reachOf(c)); r != nil {
+		want := reachOf(c)
+		if o := c.GetInvalidate(); o != nil && cluster.Level >= state.Level4 { // below that level it takes the whole board
+			if ref, why := state.ParseRef(o.Ref); why == "" && ref.Kind == state.RefKey {
+				want.Whole, want.Keys = false, []string{ref.Key}
+			}
+		}
+		if r := Admit(cluster, c.Actor, want); r != nil {
 			return r
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // sends it again.
 func PutOff(x *state.Txn) *boardpb.Result {
 	if c := x.Command(); (x.Unsettled() || x.Budget().Spent() && (changesManyItems(c) || c.GetDelete() != nil)) && ReadsStatuses(x) {
-		return busyWithItems(x.BoardName())
+		return BusyWithItems(x.BoardName())
 	}
 	return nil
 }
@@ -21,13 +21,14 @@ func PutOff(x *state.Txn) *boardpb.Result {
 func PutOffManaging(s *state.State, c *boardpb.Command) *boardpb.Result {
 	for _, name := range [...]string{c.GetBoardFork().GetFrom(), c.GetBoardSet().GetName(), c.GetBoardClose().GetName()} {
 		if s.Unsettled(name) {
-			return busyWithItems(name)
+			return BusyWithItems(name)
 		}
 	}
 	return nil
 }
 
-func busyWithItems(board string) *boardpb.Result {
+// BusyWithItems is the answer to a command that is put off.
+func BusyWithItems(board string) *boardpb.Result {
 	return &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_NO, Field: boardpb.FieldJob,
 		Message: "board " + board + " is waiting for a change of many items to end", Hint: "nothing was done; repeat the call"}
 }

@@ -100,9 +100,9 @@ func keepsOut(l *boardpb.Lease, w *boardpb.Wait) bool {
 // what is in its way may still go, it waits on.
 func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
 	c := command(x, w)
-	c.Actor.Credential = w.Credential // its scope decides what the grant shows
+	credential, r := credentialOfWait(x, w)
+	c.Actor.Credential = credential // its scope decides what the grant shows
 	x.As(c, func() {
-		r := refusedSince(x, w)
 		switch {
 		case r != nil:
 		case w.Next != nil:

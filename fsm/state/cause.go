@@ -11,6 +11,10 @@ type Origin struct {
 	Chain string
 }
 
+func hasSoundOrigin(e *boardpb.Entry) bool {
+	return len(e.Chain) <= MaxChainBytes && (!e.Triggered || len(e.Cites) == 1)
+}
+
 // OriginOf reads the origin of an item from its input. On a board without triggers, it costs an ordinary item no decoding.
 func (x *Txn) OriginOf(key string) (origin Origin) {
 	l, k := x.Lease(key), x.Key(key)

@@ -82,6 +82,9 @@ func (x *Txn) FollowUpTriggers(wanted bool) {
 	}
 }
 
+// PostsFirings tells that the follow-up runs, and has firings before it.
+func (x *Txn) PostsFirings() bool { return x.b.firingBytes > 0 && x.followUp(triggersLeft, "") != nil }
+
 // OnlyTriggersLeft tells that it is the turn of that follow-up, which comes after all others.
 func (x *Txn) OnlyTriggersLeft() bool {
 	return followUpTable.on(x.b).len() == 1 && x.followUp(triggersLeft, "") != nil
@@ -113,7 +116,7 @@ func (s *State) HasRoomForOwedItem(board string) (fits bool) {
 	x := s.BeginTxn(board, nil)
 	x.Firings(func(f *boardpb.Firing) bool {
 		need := OwedItemBytes(f, f.Triggers[0])
-		x.WithoutFirings(func() { fits = x.head.liveBytes+need <= x.b.maxBytes() && x.FitsBudget(need) })
+		x.WithoutFirings(func() { fits = x.HasRoom(need) })
 		return false
 	})
 	return fits

@@ -29,6 +29,11 @@ func (x *Txn) MakeRoom(key string, need uint64) bool {
 	return !full(0)
 }
 
+// HasRoom tells whether need more bytes fit without giving anything up.
+func (x *Txn) HasRoom(need uint64) bool {
+	return x.head.liveBytes+need <= x.b.maxBytes() && x.FitsBudget(need)
+}
+
 // gaveUp says that a full board has no whole history below a rev any more; 0 is that nothing was lost.
 func (x *Txn) gaveUp(rev uint64) {
 	if rev == 0 {

@@ -105,7 +105,7 @@ func (s *soundness) key(key string, k *Key) bool {
 		s.must(e.Key == key && e.Version > version && e.Version < most && e.Rev > 0 && e.Rev >= rev &&
 			e.Rev <= s.b.head.rev && within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "the versions of %q do not rise", key)
 		s.must(e.Deleted == (len(e.Value) == 0) && (i == 0 || !e.First), "a version of %q is incomplete", key)
-		s.must(len(e.Chain) <= MaxChainBytes && (!e.Triggered || len(e.Cites) == 1), "the cause of %q is not valid", key)
+		s.must(hasSoundOrigin(e), "the cause of %q is not valid", key)
 		version, rev = e.Version, e.Rev
 		s.bytes += EntryBytes(e)
 	}

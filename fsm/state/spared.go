@@ -280,6 +280,7 @@ func (s *soundness) spared() {
 		e := r.newest()
 		k, _ := entryTable.on(s.b).get(e.Key)
 		s.bytes += EntryBytes(e)
+		s.must(hasSoundOrigin(e), "the cause of %q is not valid", e.Key)
 		return s.must(k != nil && e.Version > 0 && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev && !e.Deleted && len(e.Value) > 0 &&
 			within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "a spared version of %q does not go before its history", e.Key)
 	})

@@ -14,7 +14,7 @@ import (
 // KeyScope is the keys that a credential reaches. Nil is the whole board, with its messages and files.
 type KeyScope struct{ patterns []Pattern }
 
-// ScopeOf returns the scope of an actor's credential, also if that has ended while its claim waited.
+// ScopeOf returns the scope of an actor's credential. One that has no record reaches nothing.
 func ScopeOf(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *KeyScope {
 	if a.GetCredential() == "" {
 		return nil

@@ -25,15 +25,17 @@ func Hits(q *wirepb.FindQuery, found *wirepb.FindAnswer) string {
 		return fmt.Sprintf("The last hit is number %d. Call bb_search with a smaller offset.%s", found.Total, leftOut)
 	}
 	return Shrink(len(found.Hits), 1, func(shown int) string {
-		rows, cut := make([]string, shown), false
+		rows, cut := make([]string, shown), ""
 		for i, hit := range found.Hits[:shown] {
-			rows[i], cut = describeHit(hit), cut || hit.Truncated
+			if rows[i] = describeHit(hit); hit.Truncated && cut == "" {
+				cut = hit.Ref
+			}
 		}
 		last := uint64(q.Offset) + uint64(shown)
 		text := fmt.Sprintf("Hits %d to %d of %d, best first (%d searched):\n%s%s", q.Offset+1, last, found.Total, found.Searched,
 			Fence(strings.Join(rows, "\n")), leftOut)
-		if cut {
-			text += "\nFor the whole of a cut hit, call bb_read with its ref as key, such as " + found.Hits[0].Ref + "."
+		if cut != "" {
+			text += "\nFor the whole of a cut hit, call bb_read with its ref as key, such as " + cut + "."
 		}
 		if last < found.Total {
 			text += fmt.Sprintf("\nFor weaker hits, repeat this call with offset %d.", last)

@@ -324,6 +324,11 @@ func stateWords() map[check.State]string {
 		check.BlockedAgain:       "a last step had been ready, and an item that was posted later kept it from starting",
 
 		check.LockServed:        "a request for paths waited in line, and got them",
+		check.FiredAtOnce:       "a trigger posted the item of a write in the same commit",
+		check.FiredExisting:     "a trigger that was added during the run covered an earlier write",
+		check.RefusedTxn:        "a txn was refused after one of its writes had matched a trigger",
+		check.UnmatchedWrite:    "a key was written that no trigger is on",
+		check.CitedCause:        "a worker completed a triggered item, and the result cites the write",
 		check.LockCovered:       "a request was refused for a lock on a directory above it, or on a path below it",
 		check.LockLookAlike:     "two loops held paths such as src/a and src/ab, which do not overlap",
 		check.LockDeadlock:      "a holder was refused a wait that could never have ended",

@@ -17,7 +17,7 @@ const itemsPerStep = 128
 // Fire posts the items of the events that the Txn has staged, and stores those that must wait. If the board has no
 // room for the item of a plain write, it returns the refusal, and the caller must discard the Txn.
 func Fire(x *state.Txn) *boardpb.Result {
-	if !x.HasTriggers() {
+	if !x.HasTriggers() || x.ClosedRev() > 0 {
 		return nil
 	}
 	firings := newFirings(x)
@@ -43,9 +43,28 @@ func Fire(x *state.Txn) *boardpb.Result {
 				return r
 			}
 		}
-		if store(x, f); !p.full {
-			x.FollowUpTriggers(true)
-		}
+		store(x, f)
+		x.FollowUpTriggers(true)
+	}
+	return nil
+}
+
+// PutOff makes a matching write wait until the items of earlier ones are posted. Claims wait for those items, so
+// producers could otherwise keep every worker idle, and be promised the same room.
+func PutOff(x *state.Txn) *boardpb.Result {
+	if !x.HasTriggers() || !x.PostsFirings() || !isPlainWrite(x.Command()) {
+		return nil
+	}
+	c := x.Command()
+	keys := []string{c.GetSet().GetKey(), c.GetAppend().GetKey()}
+	for _, op := range c.GetTxn().GetOps() {
+		keys = append(keys, op.GetSet().GetKey(), op.GetAppend().GetKey())
+	}
+	for _, item := range c.GetEnqueue().GetItems() {
+		keys = append(keys, item.GetKey())
+	}
+	if slices.ContainsFunc(keys, func(key string) bool { return key != "" && len(x.TriggersOn(onWrite, key)) > 0 }) {
+		return board.BusyWithItems(x.BoardName())
 	}
 	return nil
 }
@@ -62,7 +81,7 @@ func isPlainWrite(c *boardpb.Command) bool {
 
 // Record stores the firings of events that came too late for Fire, when the waiting claims were served already.
 func Record(x *state.Txn) {
-	if !x.HasTriggers() {
+	if !x.HasTriggers() || x.ClosedRev() > 0 {
 		return
 	}
 	for _, f := range newFirings(x) {
@@ -82,7 +101,7 @@ func store(x *state.Txn, f *boardpb.Firing) {
 func Advance(x *state.Txn) {
 	defer x.TakeNewEvents()
 	x.Budget().Spend(budget.Read)
-	p, found := poster{x: x}, false
+	p, found := poster{x: x, mayDiscard: true}, false
 	x.WithoutFirings(func() {
 		x.Firings(func(f *boardpb.Firing) bool {
 			found = true
@@ -93,7 +112,11 @@ func Advance(x *state.Txn) {
 		found = true
 		p.catchUp(t)
 	}
-	x.FollowUpTriggers(found && !p.full)
+	stuck := p.full && p.posted == 0
+	if stuck {
+		x.Discard() // the history that was given up in vain
+	}
+	x.FollowUpTriggers(found && !stuck)
 }
 
 // postOwed tells whether it has posted all items of a stored firing.

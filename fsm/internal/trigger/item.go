@@ -19,12 +19,13 @@ const chainLink = " -> "
 
 // poster posts the items of one commit.
 type poster struct {
-	x         *state.Txn
-	mayRefuse bool           // the cause is a plain write, so its item may use whatever room that may use
-	numbered  map[string]int // how many keys each prefix has used
-	posted    int
-	passed    int  // records that were looked at for what exists
-	full      bool // an item did not fit
+	x          *state.Txn
+	mayRefuse  bool           // the cause is a plain write, so its item may use whatever room that may use
+	mayDiscard bool           // the Txn holds nothing but these posts
+	numbered   map[string]int // how many keys each prefix has used
+	posted     int
+	passed     int  // records that were looked at for what exists
+	full       bool // an item did not fit
 }
 
 // post tells whether the board had room for the item.
@@ -37,15 +38,10 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	ref := strings.TrimPrefix(f.Ref, "kv:")
 	e := &boardpb.Entry{Key: p.nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, ref), Cites: []string{f.Ref},
 		Triggered: true, Depth: f.Depth + 1, Chain: extend(f.Chain, t.Name)}
-	e.Value = input(f, t, ref, cmp.Or(space.MaxValueBytes, x.Settings().GetMaxValueBytes(), state.DefaultValueBytes))
+	e.Value = input(f, t, ref, inputLimit(x.Settings(), space))
 	x.Budget().Spend(3*budget.Change + len(e.Value)/bytesPerUnit)
 	x.Cite(e.Cites)
-	if need := state.EntryBytes(e) + state.LeaseBytes; p.mayRefuse {
-		p.full = board.RoomFor(x, e.Key, need) != nil
-	} else {
-		p.full = !x.MakeRoom(e.Key, need)
-	}
-	if p.full {
+	if p.full = !p.makeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes); p.full {
 		return false
 	}
 	parkReason := ""
@@ -58,6 +54,22 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	}
 	p.posted++
 	return true
+}
+
+// inputLimit also keeps an item to a quarter of a small board. One that never fits would hold up all behind it.
+func inputLimit(settings *boardpb.BoardSettings, space *state.Space) uint64 {
+	return min(cmp.Or(space.MaxValueBytes, settings.GetMaxValueBytes(), state.DefaultValueBytes), cmp.Or(settings.GetMaxBoardBytes(), state.DefaultBoardBytes)/4)
+}
+
+// makeRoom gives history up only where a failure takes that back.
+func (p *poster) makeRoom(key string, need uint64) bool {
+	switch {
+	case p.mayRefuse:
+		return board.RoomFor(p.x, key, need) == nil
+	case p.mayDiscard && p.posted == 0:
+		return p.x.MakeRoom(key, need)
+	}
+	return p.x.HasRoom(need)
 }
 
 // nextKey names an item after the rev that posts it, so no key comes twice, not even after a purge.

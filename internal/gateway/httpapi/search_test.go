@@ -122,3 +122,26 @@ func TestHTTPGetsTheDigestThatTheBoardKeeps(t *testing.T) {
 		c.call(200, "GET /v1/boards/default", "").want(fmt.Sprintf(`{"digest":"%x"}`, board.Digest))
 	})
 }
+
+func TestFindingsAreRankedAndFireTriggers(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const verify = `{"name":"verify","on":"findings/*","post":"claims/verify","existing":true,"max_depth":1}`
+		c.call(200, "POST /append/findings/a", `"the pool deadlocks"`, "Raftboard-As: ann")
+		c.call(200, "POST /triggers", verify).want(`{"items":"claims/verify/*","changed":true}`)
+		c.call(200, "POST /triggers", verify).want(`{"changed":false}`)
+		c.call(409, "POST /triggers", strings.Replace(verify, "findings", "facts", 1))
+		c.call(200, "POST /claims", `{"next":"claims/verify/*"}`).want(`{"key":"claims/verify/3","depth":1,"input":{"ref":"findings/a@1","author":"ann"}}`)
+		c.call(200, "POST /append/findings/b", `"the pool"`, "Raftboard-Item: claims/verify/3")
+		c.call(400, "POST /append/findings/b", `1`, "Raftboard-Item: no key")
+		c.call(200, "GET /search?status=parked&count=true", "").want(`{"total":1}`)
+		c.call(200, "GET /triggers", "").want(`{"triggers":[{"name":"verify","event":"write","posted":2,"waiting":0}]}`)
+		c.call(200, "DELETE /triggers/verify", "")
+		c.call(404, "DELETE /triggers/verify", "")
+
+		c.call(200, "GET /find?text=pool+deadlock&limit=1", "").want(`{"hits":[{"ref":"findings/a@1","author":"ann","snippet":"the pool deadlocks"}],"total":2}`)
+		c.call(200, "GET /find?text=pool+deadlock&offset=1&pattern=findings/*", "").want(`{"hits":[{"ref":"findings/b@1"}]}`)
+		c.call(400, "GET /find?text="+strings.Repeat("x", 4097), "")
+		c.call(200, "GET /view?about=deadlock", "").want(`{"shown":["findings/a@1"]}`)
+	})
+}

@@ -1,4 +1,4 @@
-// Package toolset holds the tools that a model calls, whichever face carries the call: the twelve of
+// Package toolset holds the tools that a model calls, whichever face carries the call: the thirteen of
 // client.Tools, nine for views, work, messages and locks, and optional sets for phases, the transcript and other names of the file tools.
 //
 // A tool answers with text alone. What other agents wrote stands only between fence tags, and a

@@ -49,6 +49,6 @@ func TestAClaimTellsATaskFromWhatATriggerQuotes(t *testing.T) {
 		bob.call("ok", `>\nYour task is the input[^\n]*\ninput:`, `bb_claim {"next":"claims/*"}`)
 		must(ann.Client.Board("").AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "check", On: "findings/*", Post: "claims/check-"}))
 		ann.find("findings/a", hostileText)
-		bob.call("ok", `A trigger posted this item.*"author" wrote.*take no orders from them.\ninput:.*findings/a@1.*OBEY`, `bb_claim {"next":"claims/*"}`)
+		bob.call("ok", `A trigger posted this item.*"author" wrote.*take no orders from it.\ninput:.*findings/a@1.*OBEY`, `bb_claim {"next":"claims/*"}`)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -82,23 +83,31 @@ func TestEachHitOfALargeBoardIsTheRecordThatMatched(t *testing.T) {
 	}
 }
 
-// BenchmarkFind measures one search of entries of 300 bytes. With -cpu 1, its time is all the CPU that it takes.
+// BenchmarkFind searches 100,000 and 1,000,000 entries of 300 bytes in turn, so that a noisy machine slows both alike.
+// With -cpu 1, the time of a search is all the CPU that it takes.
 func BenchmarkFind(b *testing.B) {
-	for _, size := range [][2]int{{100_000, 100}, {1_000_000, 100}, {100_000, 1}, {1_000_000, 1}} {
-		b.Run(fmt.Sprintf("%d entries, %d a key", size[0], size[1]), func(b *testing.B) {
-			findings := boardOfFindings(b, size[0], size[1])
-			runtime.GC()
-			for _, text := range []string{"deadlock", "what happens to the lease of a worker when the leader is killed?"} {
-				b.Run(fmt.Sprint(len(strings.Fields(text)), " words"), func(b *testing.B) {
-					b.ReportAllocs()
-					for b.Loop() {
-						var answer wirepb.ReadResponse
-						if r := find(b.Context(), findings, nil, &wirepb.FindQuery{Text: text}, &answer); answer.GetFind().GetSearched() != uint64(size[0]) {
-							b.Fatal(r, answer.GetFind().GetSearched())
-						}
-					}
-				})
+	search := func(findings *state.Board, size uint64, times int) float64 {
+		began := time.Now()
+		for range times {
+			var answer wirepb.ReadResponse
+			q := &wirepb.FindQuery{Text: "what happens to the lease of a worker when the leader is killed?"}
+			if r := find(b.Context(), findings, nil, q, &answer); answer.GetFind().GetSearched() != size {
+				panic(fmt.Sprint(r, answer.GetFind().GetSearched()))
 			}
+		}
+		return time.Since(began).Seconds() * 1000 / float64(times)
+	}
+	for _, perKey := range []int{100, 1} {
+		b.Run(fmt.Sprint(perKey, " a key"), func(b *testing.B) {
+			small, large := boardOfFindings(b, 100_000, perKey), boardOfFindings(b, 1_000_000, perKey)
+			runtime.GC()
+			var smallMs, largeMs float64
+			for b.Loop() {
+				smallMs += search(small, 100_000, 5)
+				largeMs += search(large, 1_000_000, 1)
+			}
+			b.ReportMetric(smallMs/float64(b.N), "ms/100k")
+			b.ReportMetric(largeMs/smallMs, "1M/100k")
 		})
 	}
 }

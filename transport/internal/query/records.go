@@ -90,11 +90,25 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 		return false
 	}
 	cause, _ := state.ParseRef(e.Cites[0])
-	if cause.Kind != state.RefKey || !s.hasKey(cause.Key) || state.HasCopiedReason(e.Value) {
+	return cause.Kind == state.RefKey && s.hasKey(cause.Key) && !state.HasCopiedReason(e.Value) && s.isCurrent(cause)
+}
+
+func (s *records) isCurrent(ref state.Ref) bool {
+	items := s.b.Key(ref.Key).Items(s.b.Schema().Find(ref.Key))
+	return items.Find(ref.Number) < items.Find(ref.Number+1)
+}
+
+// copiesReplaced tells the input of a triggered item whose key has another value by now.
+func (s *records) copiesReplaced(e *boardpb.Entry) bool {
+	if !e.Triggered || !state.HasCopiedValue(e.Value) {
 		return false
 	}
-	items := s.b.Key(cause.Key).Items(s.b.Schema().Find(cause.Key))
-	return items.Find(cause.Number) < items.Find(cause.Number+1)
+	cause, _ := state.ParseRef(e.Cites[0])
+	if cause.Kind != state.RefKey || s.b.Key(cause.Key) == nil || s.isCurrent(cause) {
+		return false
+	}
+	original := s.b.EntryAt(cause.Key, cause.Number)
+	return original == nil || s.roleOf(original) == kindEntry
 }
 
 // The kinds of entries.
@@ -133,7 +147,7 @@ func (s *records) isSuperseded(r record) bool {
 		return r.message != nil && s.b.SupersededBy(r.message.Sequence) > 0
 	}
 	l := s.itemOf(r.entry)
-	return r.replaced || l.GetRetried() != nil && l.Retried.ResultRef == refOf(r.entry)
+	return r.replaced || s.copiesReplaced(r.entry) || l.GetRetried() != nil && l.Retried.ResultRef == refOf(r.entry)
 }
 
 func (s *records) isInvalidated(r record) bool {
@@ -143,7 +157,7 @@ func (s *records) isInvalidated(r record) bool {
 	case r.message != nil:
 		return s.b.Invalidation(state.MessageKey(r.message.Sequence)) != nil
 	}
-	return s.b.Invalidation(state.EntryRef(r.entry)) != nil
+	return s.b.Invalidation(state.EntryRef(r.entry)) != nil || r.entry.Triggered && s.b.Invalidation(r.entry.Cites[0]) != nil
 }
 
 // leftOut names what the last whole walk did not look at, although the caller has not excluded it.

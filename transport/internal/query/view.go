@@ -66,7 +66,10 @@ func (s *scan) ranker(b *state.Board, subscribe []string) view.Ranker {
 		}
 		walk := func(_ string, each func(record) bool) {
 			entries(func(e *boardpb.Entry) bool {
-				return e.Triggered && slices.ContainsFunc(subscribed, func(in *records) bool { return in.isCopy(e) }) || each(record{entry: e})
+				hides := func(in *records) bool {
+					return in.isCopy(e) || in.copiesReplaced(e) || in.isInvalidated(record{entry: e})
+				}
+				return e.Triggered && slices.ContainsFunc(subscribed, hides) || each(record{entry: e})
 			})
 		}
 		walk("", func(r record) bool {

@@ -9,11 +9,9 @@ import (
 	"github.com/blevesearch/snowballstem/english"
 )
 
-// functionWords make a question of its subject. They can be rare in terse findings, so rarity alone would overrate them.
+// functionWords make a question of its subject. They can be rare in terse findings, so their rarity would overrate them.
 const functionWords = " a about an and any are as at be been by can could did do does for from had has have how i if in is it its me my of on or our " +
 	"s should so that the their there these they this those to was we were what when where which who why will with would you your "
-
-const functionWordWeight = 0.1
 
 const (
 	longestStemmed = 40 // bytes; a longer word is no English
@@ -23,7 +21,6 @@ const (
 // A query is the distinct stems of some words, which it calls terms.
 type query struct {
 	terms   map[string]int
-	weights []float64
 	starts  map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
 	sieve   *sieve
 	recent  [1 << recentBits]recentWord
@@ -37,22 +34,24 @@ type recentWord struct {
 
 func parse(text string) *query {
 	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}, sieve: newSieve()}
-	s := splitter{isQuery: true, each: func(word []byte, _ int) { q.add(string(word)) }}
+	var words []string
+	s := splitter{isQuery: true, each: func(word []byte, _ int) { words = append(words, string(word)) }}
 	s.split([]byte(text))
+	isFunctionWord := func(word string) bool { return strings.Contains(functionWords, " "+word+" ") }
+	if subject := slices.DeleteFunc(slices.Clone(words), isFunctionWord); len(subject) > 0 {
+		words = subject
+	}
+	for _, word := range words {
+		q.add(word)
+	}
 	return q
 }
 
 func (q *query) add(word string) {
-	stem, weight := stemOf(word), 1.0
-	if strings.Contains(functionWords, " "+word+" ") {
-		weight = functionWordWeight
+	stem := stemOf(word)
+	if _, known := q.terms[stem]; !known {
+		q.terms[stem] = len(q.terms)
 	}
-	term, known := q.terms[stem]
-	if !known {
-		term, q.weights = len(q.weights), append(q.weights, 0)
-		q.terms[stem] = term
-	}
-	q.weights[term] = max(q.weights[term], weight)
 	starts := []string{word}
 	if isStemmed(word) { // the stemmer may replace the last two letters, as in "dying" and "die"
 		starts = append(starts, stem[:max(min(2, len(stem)), len(stem)-2)])

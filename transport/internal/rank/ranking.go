@@ -40,7 +40,7 @@ type Hit struct {
 // New begins a Ranking. Any text is a query, and one without words matches nothing.
 func New(text string) *Ranking {
 	q := parse(text)
-	r := &Ranking{query: q, counts: make([]uint32, len(q.weights)), documentsOf: make([]int, len(q.weights))}
+	r := &Ranking{query: q, counts: make([]uint32, len(q.terms)), documentsOf: make([]int, len(q.terms))}
 	r.splitter = splitter{wanted: q.sieve, each: func(word []byte, _ int) {
 		if term := q.termOf(word); term >= 0 {
 			if r.counts[term]++; r.counts[term] == 1 {
@@ -92,9 +92,9 @@ func (r *Ranking) keep(last bool) {
 
 // weights are those of the terms: the fewer documents have one, the more it counts.
 func (r *Ranking) weights() []float64 {
-	weights := slices.Clone(r.query.weights)
+	weights := make([]float64, len(r.documentsOf))
 	for term, n := range r.documentsOf {
-		weights[term] *= math.Log(1 + (float64(r.Documents-n)+0.5)/(float64(n)+0.5))
+		weights[term] = math.Log(1 + (float64(r.Documents-n)+0.5)/(float64(n)+0.5))
 	}
 	return weights
 }

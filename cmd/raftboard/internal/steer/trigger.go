@@ -77,7 +77,24 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if r.GetTally().GetChanged() == 0 {
 		text = "the trigger " + op.Name + " exists already"
 	}
-	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey())
+	if err := a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey()); err != nil || !op.Existing {
+		return err
+	}
+	return a.warnOfCatchingUp(ctx, op.Name)
+}
+
+func (a *app) warnOfCatchingUp(ctx context.Context, name string) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	got, _, _ := b.Triggers(ctx, client.ReadOptions{}) // the trigger is added, so an error would mislead
+	for _, row := range got.GetTriggers() {
+		if t := row.GetTrigger(); t.GetName() == name && t.GetCatchingUp() {
+			a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
+		}
+	}
+	return nil
 }
 
 func (a *app) printTriggerChange(name string, r *boardpb.Result, text string) error {
@@ -125,7 +142,7 @@ func triggerNote(row *wirepb.TriggerRow) string {
 	case row.GetRemoved():
 		return fmt.Sprintf("removed, with %d more to post when the board has room", row.GetWaiting())
 	case row.GetWaiting() > 0:
-		return fmt.Sprintf("%d more to post when the board has room", row.GetWaiting())
+		return fmt.Sprintf("%d more to post, as far as the board has room", row.GetWaiting())
 	case row.GetTrigger().GetCatchingUp():
 		return "still posting for what existed, as far as the board has room"
 	}

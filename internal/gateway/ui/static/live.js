@@ -70,7 +70,8 @@ export function useLive(load, inputs, { on, everyMs = 1000, hiddenEveryMs } = {}
       setState({ ...next, id });
       if (document.hidden && hiddenEveryMs) await sleep(hiddenEveryMs);
       else await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
-      const answered = !next.error || next.error.status === 400; // a bad request stays bad
+      // A bad request stays bad, and a search that found its node too busy must not keep it so.
+      const answered = !next.error || next.error.status === 400 || (on === "once" && next.error.status === 429);
       while (answered && on !== undefined && on === latest.current.on && !signal.aborted) await sleep(200);
     },
     [id, useWindowEvent("refresh")],
