@@ -20,10 +20,10 @@ const (
 
 // A query is the distinct stems of some words, which it calls terms.
 type query struct {
-	terms   map[string]int
-	starts  map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
-	sieve   *sieve
-	recent  [1 << recentBits]recentWord
+	terms  map[string]int
+	starts map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
+	sieve  *sieve
+	recent [1 << recentBits]recentWord
 }
 
 // A recentWord spares the next such word the stemmer. A map is slower, and grows.
