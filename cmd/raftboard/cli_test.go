@@ -40,6 +40,7 @@ func lines() map[string]string {
 		"list": "list", "txn": "txn -", "post": "post claims/a 1", "watch": "watch", "dump": "dump", "view": "view --subscribe facts/*", "agent-prompt": "agent-prompt", "tool": "tool bb_list {}",
 		"work": "work claims/* -- true", "results": "results claims/*", "purge": "purge claims/* --state done",
 		"trace": "trace facts/a", "who-read": "who-read facts/a", "why": "why facts/a", "invalidate": "invalidate facts/a", "stats": "stats", "schema": "schema",
+		"search": "search pool", "trigger add": "trigger add t --on facts/a --post claims/t", "trigger list": "trigger list", "trigger remove": "trigger remove t",
 		"claim": "claim claims/a", "heartbeat": "heartbeat claims/a --gen 1", "release": "release claims/a --gen 1",
 		"complete": "complete claims/a --gen 1", "fail": "fail claims/a --gen 1", "claims": "claims", "reopen": "reopen claims/a", "unpark": "unpark claims/a",
 		"cancel": "cancel claims/a", "retry": "retry claims/a", "edit": "edit claims/a --priority 1", "queue list": "queue list",

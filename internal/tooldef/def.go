@@ -28,7 +28,9 @@ type Def struct {
 
 // All returns fresh definitions, in the order in which they are offered. A host that must answer
 // within a time names it as longestWait; with 0, only the board limits a wait.
-func All(longestWait time.Duration) []Def { return append(keyTools(), fileTools(longestWait)...) }
+func All(longestWait time.Duration) []Def {
+	return append(append(keyTools(), fileTools(longestWait)...), searchTool())
+}
 
 type longestWaitKey struct{}
 

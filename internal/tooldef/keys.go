@@ -13,8 +13,6 @@ func keyTools() []Def {
 			"read again, merge, write again.", writeSchema()},
 		{"bb_append", kv, Adds, "Add an item to a list or a log of the board. It never conflicts and needs no version: prefer it to " +
 			"bb_write wherever items add up.", appendSchema()},
-		{"bb_search", kv, Reads, "Find what is known: ranks all findings, values, results, messages and files by your words, and shows the best passages. " +
-			"Call it first, before you work or answer a question.", searchSchema()},
 	}
 }
 
@@ -39,6 +37,11 @@ func readSchema() []byte {
 		`"from_line":{"minimum":1,`+positionSchema+`},"to_line":{"minimum":1,`+positionSchema+`},`+
 		`"from_byte":{"minimum":0,`+positionSchema+`},"to_byte":{"minimum":1,`+positionSchema+`},`+
 		`"limit_bytes":{"type":"integer","minimum":1,"maximum":262144}`)
+}
+
+func searchTool() Def {
+	return Def{"bb_search", boardpb.Surface_SURFACE_KV, Reads, "Find what is known: ranks all findings, values, results, messages and files by your words, and shows the best passages. " +
+		"Call it first, before you work or answer a question.", searchSchema()}
 }
 
 func searchSchema() []byte {

@@ -34,7 +34,9 @@ type Catalog struct{ tools []Tool }
 
 // NewCatalog builds the tools and their schemas.
 func NewCatalog() *Catalog {
-	return &Catalog{slices.Concat(clientTools(tooldef.All(MaxWait)),
+	shared := clientTools(tooldef.All(MaxWait))
+	search := len(shared) - 1 // it goes to the end, so that the released tools keep their places in the list
+	return &Catalog{slices.Concat(shared[:search],
 		on(boardpb.Surface_SURFACE_KV, viewTool()),
 		on(boardpb.Surface_SURFACE_LEASE, claimTool(), finishTool(), claimsTool(), postTool(), steerTool(), lockTool()),
 		on(boardpb.Surface_SURFACE_TRANSCRIPT, sendTool(), inboxTool()),
@@ -42,7 +44,8 @@ func NewCatalog() *Catalog {
 		optional(supervisor, on(boardpb.Surface_SURFACE_PHASE, supervisorTools()...)),
 		optional(transcript, on(boardpb.Surface_SURFACE_TRANSCRIPT, transcriptTools()...)),
 		optional(moderator, on(boardpb.Surface_SURFACE_TRANSCRIPT, moderatorTools()...)),
-		optional(memory, clientTools(tooldef.MemoryTools(MaxWait))))}
+		optional(memory, clientTools(tooldef.MemoryTools(MaxWait))),
+		shared[search:])}
 }
 
 // toolsets has one bit for each optional toolset.
