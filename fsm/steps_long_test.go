@@ -67,7 +67,7 @@ func TestFollowUpsAllowForOtherWriters(t *testing.T) {
 		}
 		r.settle()
 	}
-	if len(met) != len(boardpb.FollowUp_Kind_name) {
+	if len(met) != len(boardpb.FollowUp_Kind_name)-1 { // triggers have a walk of their own
 		t.Errorf("the walks met only the follow-ups %v", met)
 	}
 }
