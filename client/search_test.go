@@ -29,7 +29,7 @@ func TestASlowSearchGetsOneTryWithAllItsTime(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
+		defer func() { _ = c.Close() }()
 		if _, _, err := c.Board("default").Find(t.Context(), &wirepb.FindQuery{Text: "x"}, client.ReadOptions{}); err != nil || tries.Load() != 1 {
 			t.Errorf("%d tries: %v", tries.Load(), err)
 		}
