@@ -23,3 +23,6 @@ s/raftboard locks --help | grep -A1 "#!\/bin\/sh"/grep -A1 "#!\/bin\/sh" "$REPO\
 
 # A backup that is being written when its directory moves fails for another reason first.
 s/^stdout \('.(failing: ..not a directory'\)$/until \1 raftboard status --local/
+
+# On busy cores, loading the system's authorities takes longer than this timeout.
+s/--server-name localhost --timeout 200ms/--server-name localhost --timeout 2s/
