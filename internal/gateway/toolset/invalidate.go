@@ -72,10 +72,11 @@ func (a *Agent) exactRef(ctx context.Context, key string) (string, error) {
 		return key, nil
 	}
 	got, _, err := a.board().Get(ctx, key, client.ReadOptions{})
-	if newest := got.GetEntry().GetVersion(); newest > 1 {
+	newest := got.GetEntry().GetVersion()
+	if newest > 1 && !got.Entry.First { // after a purge, a first version has a higher number
 		return "", badInput("%s has versions up to %d, so nothing was invalidated; name the wrong one as %[1]s@VERSION, as bb_search and bb_read show it", key, newest)
 	}
-	return key + "@1", err
+	return fmt.Sprint(key, "@", newest), err
 }
 
 // describeFlagged holds only refs, so it needs no fence.
