@@ -1741,6 +1741,9 @@ type Command struct {
 	Entropy        uint64                 `protobuf:"varint,9,opt,name=entropy,proto3" json:"entropy,omitempty"`                                    // random bits of the leader, for ids made while applying
 	Hooked         *Hooked                `protobuf:"bytes,10,opt,name=hooked,proto3" json:"hooked,omitempty"`                                      // put in by the server that took the command from its caller
 	UnderItem      string                 `protobuf:"bytes,11,opt,name=under_item,json=underItem,proto3" json:"under_item,omitempty"`               // the item whose work this is, if no lease or loop says so; see Entry.depth (feature level 4)
+	// News that rides on a complete, fail, release or work_batch. It is stored after the operation, whatever that answers,
+	// and is no part of the command's identity. What a Report would refuse is left out (feature level 4).
+	WithReport *Report `protobuf:"bytes,12,opt,name=with_report,json=withReport,proto3" json:"with_report,omitempty"`
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Command_Lead
@@ -1821,6 +1824,7 @@ type Command struct {
 	//	*Command_WorkBatch
 	//	*Command_TriggerAdd
 	//	*Command_TriggerRemove
+	//	*Command_Report
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1931,6 +1935,13 @@ func (x *Command) GetUnderItem() string {
 		return x.UnderItem
 	}
 	return ""
+}
+
+func (x *Command) GetWithReport() *Report {
+	if x != nil {
+		return x.WithReport
+	}
+	return nil
 }
 
 func (x *Command) GetOp() isCommand_Op {
@@ -2642,6 +2653,15 @@ func (x *Command) GetTriggerRemove() *TriggerRemove {
 	return nil
 }
 
+func (x *Command) GetReport() *Report {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Report); ok {
+			return x.Report
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -2969,6 +2989,11 @@ type Command_TriggerRemove struct {
 	TriggerRemove *TriggerRemove `protobuf:"bytes,191,opt,name=trigger_remove,json=triggerRemove,proto3,oneof"`
 }
 
+type Command_Report struct {
+	// attempts
+	Report *Report `protobuf:"bytes,192,opt,name=report,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3124,6 +3149,8 @@ func (*Command_WorkBatch) isCommand_Op() {}
 func (*Command_TriggerAdd) isCommand_Op() {}
 
 func (*Command_TriggerRemove) isCommand_Op() {}
+
+func (*Command_Report) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -4218,6 +4245,7 @@ type LoopOpen struct {
 	ParentLoop    string                 `protobuf:"bytes,2,opt,name=parent_loop,json=parentLoop,proto3" json:"parent_loop,omitempty"`
 	TtlMs         int64                  `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"` // 0: 30 s
 	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`               // opaque, at most 128 bytes
+	Process       *Process               `protobuf:"bytes,5,opt,name=process,proto3" json:"process,omitempty"`           // feature level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4278,6 +4306,13 @@ func (x *LoopOpen) GetLabel() string {
 		return x.Label
 	}
 	return ""
+}
+
+func (x *LoopOpen) GetProcess() *Process {
+	if x != nil {
+		return x.Process
+	}
+	return nil
 }
 
 type LoopRenewal struct {
@@ -7010,7 +7045,8 @@ func (x *CancelItems) GetDependents() bool {
 type RetryItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
-	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"` // for the next claimant
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`              // for the next claimant
+	Dependents    bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"` // also redo the done and held items that used a result which is sent back (feature level 4)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7057,6 +7093,13 @@ func (x *RetryItems) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *RetryItems) GetDependents() bool {
+	if x != nil {
+		return x.Dependents
+	}
+	return false
 }
 
 // EditItems changes items that nobody holds. A field that is absent stays as it is. By default a pattern takes
@@ -9680,6 +9723,7 @@ type BoardSettings struct {
 	LeaseStates     uint32                 `protobuf:"varint,11,opt,name=lease_states,json=leaseStates,proto3" json:"lease_states,omitempty"`             // states kept of a lease, with the one that is now; 0: 100
 	Files           *FileSettings          `protobuf:"bytes,20,opt,name=files,proto3" json:"files,omitempty"`
 	Without         []Surface              `protobuf:"varint,21,rep,packed,name=without,proto3,enum=raftboard.board.v1.Surface" json:"without,omitempty"` // surfaces that the board does not offer
+	KeepLogs        *bool                  `protobuf:"varint,22,opt,name=keep_logs,json=keepLogs,proto3,oneof" json:"keep_logs,omitempty"`                // store what jobs print. If absent, a new board does, and a BoardSet changes nothing (feature level 4)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -9803,6 +9847,13 @@ func (x *BoardSettings) GetWithout() []Surface {
 		return x.Without
 	}
 	return nil
+}
+
+func (x *BoardSettings) GetKeepLogs() bool {
+	if x != nil && x.KeepLogs != nil {
+		return *x.KeepLogs
+	}
+	return false
 }
 
 // Entry is one version of a key. A deleted key's newest version is a tombstone.
@@ -11114,8 +11165,9 @@ type Loop struct {
 	EndedTMs      int64                  `protobuf:"varint,15,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"`
 	EndedWallMs   int64                  `protobuf:"varint,16,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
 	EndedWhy      string                 `protobuf:"bytes,17,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
-	Holds         uint32                 `protobuf:"varint,18,opt,name=holds,proto3" json:"holds,omitempty"`  // live leases
-	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"` // at most 1,024; 64 at feature level 1
+	Holds         uint32                 `protobuf:"varint,18,opt,name=holds,proto3" json:"holds,omitempty"`    // live leases
+	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"`   // at most 1,024; 64 at feature level 1
+	Process       *Process               `protobuf:"bytes,20,opt,name=process,proto3" json:"process,omitempty"` // feature level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11279,6 +11331,13 @@ func (x *Loop) GetHolds() uint32 {
 func (x *Loop) GetUntold() []*Ended {
 	if x != nil {
 		return x.Untold
+	}
+	return nil
+}
+
+func (x *Loop) GetProcess() *Process {
+	if x != nil {
+		return x.Process
 	}
 	return nil
 }
@@ -13568,14 +13627,16 @@ type Tally struct {
 	Purged         uint64                 `protobuf:"varint,5,opt,name=purged,proto3" json:"purged,omitempty"`                                       // items, or archived messages
 	PurgedResults  uint64                 `protobuf:"varint,6,opt,name=purged_results,json=purgedResults,proto3" json:"purged_results,omitempty"`    // keys that held results or partial work
 	PurgedBytes    uint64                 `protobuf:"varint,7,opt,name=purged_bytes,json=purgedBytes,proto3" json:"purged_bytes,omitempty"`
-	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"`          // items and results that stay because unfinished items need them
-	Restored       uint64                 `protobuf:"varint,9,opt,name=restored,proto3" json:"restored,omitempty"`      // existing items that had lost their input, and have it again (feature level 3)
-	Changed        uint64                 `protobuf:"varint,10,opt,name=changed,proto3" json:"changed,omitempty"`       // selected items that were cancelled, retried or edited
-	Dependents     uint64                 `protobuf:"varint,11,opt,name=dependents,proto3" json:"dependents,omitempty"` // other items that were cancelled with them
-	Held           uint64                 `protobuf:"varint,12,opt,name=held,proto3" json:"held,omitempty"`             // cancel: leases that it ended; edit: items that stay as they are because they are held
-	Forbidden      uint64                 `protobuf:"varint,13,opt,name=forbidden,proto3" json:"forbidden,omitempty"`   // items that stay as they are because the caller may not change them
-	Skipped        uint64                 `protobuf:"varint,14,opt,name=skipped,proto3" json:"skipped,omitempty"`       // retry: items that have lost their input or a prerequisite, or would wait for themselves
-	Done           uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`             // edit: changed items that are done, and run again only after a retry (feature level 4)
+	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"`                                 // items and results that stay because unfinished items need them
+	Restored       uint64                 `protobuf:"varint,9,opt,name=restored,proto3" json:"restored,omitempty"`                             // existing items that had lost their input, and have it again (feature level 3)
+	Changed        uint64                 `protobuf:"varint,10,opt,name=changed,proto3" json:"changed,omitempty"`                              // selected items that were cancelled, retried or edited
+	Dependents     uint64                 `protobuf:"varint,11,opt,name=dependents,proto3" json:"dependents,omitempty"`                        // other items that were cancelled or redone with them
+	Held           uint64                 `protobuf:"varint,12,opt,name=held,proto3" json:"held,omitempty"`                                    // cancel: leases that it ended; edit: items that stay as they are because they are held
+	Forbidden      uint64                 `protobuf:"varint,13,opt,name=forbidden,proto3" json:"forbidden,omitempty"`                          // items that stay as they are because the caller may not change them
+	Skipped        uint64                 `protobuf:"varint,14,opt,name=skipped,proto3" json:"skipped,omitempty"`                              // retry: items that have lost their input or a prerequisite, or would wait for themselves
+	Done           uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`                                    // edit: changed items that are done, and run again only after a retry (feature level 4)
+	Outdated       uint64                 `protobuf:"varint,16,opt,name=outdated,proto3" json:"outdated,omitempty"`                            // retry: done and held items that keep a result which was sent back (feature level 4)
+	OutdatedKeys   []string               `protobuf:"bytes,17,rep,name=outdated_keys,json=outdatedKeys,proto3" json:"outdated_keys,omitempty"` // the first 10 of them
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -13713,6 +13774,20 @@ func (x *Tally) GetDone() uint64 {
 		return x.Done
 	}
 	return 0
+}
+
+func (x *Tally) GetOutdated() uint64 {
+	if x != nil {
+		return x.Outdated
+	}
+	return 0
+}
+
+func (x *Tally) GetOutdatedKeys() []string {
+	if x != nil {
+		return x.OutdatedKeys
+	}
+	return nil
 }
 
 // Need is an item that a claimed item needed.
@@ -14766,6 +14841,9 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Steered
 	//	*SnapshotRecord_Trigger
 	//	*SnapshotRecord_Firing
+	//	*SnapshotRecord_AttemptLog
+	//	*SnapshotRecord_ItemCounts
+	//	*SnapshotRecord_FailureStreak
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -15158,6 +15236,33 @@ func (x *SnapshotRecord) GetFiring() *Firing {
 	return nil
 }
 
+func (x *SnapshotRecord) GetAttemptLog() *AttemptLog {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_AttemptLog); ok {
+			return x.AttemptLog
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetItemCounts() *ItemCounts {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_ItemCounts); ok {
+			return x.ItemCounts
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetFailureStreak() *FailureStreak {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_FailureStreak); ok {
+			return x.FailureStreak
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -15321,6 +15426,18 @@ type SnapshotRecord_Firing struct {
 	Firing *Firing `protobuf:"bytes,78,opt,name=firing,proto3,oneof"`
 }
 
+type SnapshotRecord_AttemptLog struct {
+	AttemptLog *AttemptLog `protobuf:"bytes,79,opt,name=attempt_log,json=attemptLog,proto3,oneof"`
+}
+
+type SnapshotRecord_ItemCounts struct {
+	ItemCounts *ItemCounts `protobuf:"bytes,80,opt,name=item_counts,json=itemCounts,proto3,oneof"`
+}
+
+type SnapshotRecord_FailureStreak struct {
+	FailureStreak *FailureStreak `protobuf:"bytes,81,opt,name=failure_streak,json=failureStreak,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -15396,6 +15513,12 @@ func (*SnapshotRecord_Steered) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_Trigger) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Firing) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_AttemptLog) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_ItemCounts) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_FailureStreak) isSnapshotRecord_Record() {}
 
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
@@ -15640,7 +15763,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -15678,7 +15801,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xfb*\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xef+\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -15692,7 +15815,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06hooked\x18\n" +
 	" \x01(\v2\x1a.raftboard.board.v1.HookedR\x06hooked\x12\x1d\n" +
 	"\n" +
-	"under_item\x18\v \x01(\tR\tunderItem\x12.\n" +
+	"under_item\x18\v \x01(\tR\tunderItem\x12;\n" +
+	"\vwith_report\x18\f \x01(\v2\x1a.raftboard.board.v1.ReportR\n" +
+	"withReport\x12.\n" +
 	"\x04lead\x18\x14 \x01(\v2\x18.raftboard.board.v1.LeadH\x00R\x04lead\x12.\n" +
 	"\x04tick\x18\x15 \x01(\v2\x18.raftboard.board.v1.TickH\x00R\x04tick\x121\n" +
 	"\x05level\x18\x16 \x01(\v2\x19.raftboard.board.v1.LevelH\x00R\x05level\x128\n" +
@@ -15794,7 +15919,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"work_batch\x18\xb7\x01 \x01(\v2\x1d.raftboard.board.v1.WorkBatchH\x00R\tworkBatch\x12B\n" +
 	"\vtrigger_add\x18\xbe\x01 \x01(\v2\x1e.raftboard.board.v1.TriggerAddH\x00R\n" +
 	"triggerAdd\x12K\n" +
-	"\x0etrigger_remove\x18\xbf\x01 \x01(\v2!.raftboard.board.v1.TriggerRemoveH\x00R\rtriggerRemoveB\x04\n" +
+	"\x0etrigger_remove\x18\xbf\x01 \x01(\v2!.raftboard.board.v1.TriggerRemoveH\x00R\rtriggerRemove\x125\n" +
+	"\x06report\x18\xc0\x01 \x01(\v2\x1a.raftboard.board.v1.ReportH\x00R\x06reportB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -15872,13 +15998,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\breplaces\x18\x06 \x01(\tR\breplaces\"C\n" +
 	"\x0eExecutionBegin\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
-	"\ffresh_phases\x18\x02 \x01(\bR\vfreshPhases\"n\n" +
+	"\ffresh_phases\x18\x02 \x01(\bR\vfreshPhases\"\xa5\x01\n" +
 	"\bLoopOpen\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\tR\x05nonce\x12\x1f\n" +
 	"\vparent_loop\x18\x02 \x01(\tR\n" +
 	"parentLoop\x12\x15\n" +
 	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\x12\x14\n" +
-	"\x05label\x18\x04 \x01(\tR\x05label\"N\n" +
+	"\x05label\x18\x04 \x01(\tR\x05label\x125\n" +
+	"\aprocess\x18\x05 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\"N\n" +
 	"\vLoopRenewal\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\x12\x15\n" +
@@ -16122,11 +16249,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1e\n" +
 	"\n" +
 	"dependents\x18\x03 \x01(\bR\n" +
-	"dependents\"U\n" +
+	"dependents\"u\n" +
 	"\n" +
 	"RetryItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x12\n" +
-	"\x04note\x18\x02 \x01(\tR\x04note\"\xec\x02\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\x12\x1e\n" +
+	"\n" +
+	"dependents\x18\x03 \x01(\bR\n" +
+	"dependents\"\xec\x02\n" +
 	"\tEditItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1f\n" +
@@ -16400,7 +16530,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkeep_done\x18\f \x01(\rR\bkeepDone\x12 \n" +
 	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
 	"keepDoneMs\x12!\n" +
-	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xaf\x04\n" +
+	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xdf\x04\n" +
 	"\rBoardSettings\x12=\n" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x1d.raftboard.board.v1.NamespaceR\n" +
@@ -16418,7 +16548,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\rR\rconflictNames\x12!\n" +
 	"\flease_states\x18\v \x01(\rR\vleaseStates\x126\n" +
 	"\x05files\x18\x14 \x01(\v2 .raftboard.board.v1.FileSettingsR\x05files\x125\n" +
-	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\xd1\x04\n" +
+	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\x12 \n" +
+	"\tkeep_logs\x18\x16 \x01(\bH\x00R\bkeepLogs\x88\x01\x01B\f\n" +
+	"\n" +
+	"_keep_logs\"\xd1\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -16569,7 +16702,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMs\x12\x19\n" +
 	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\x12\x19\n" +
 	"\btold_key\x18\a \x01(\tR\atoldKey\x12\x10\n" +
-	"\x03rev\x18\b \x01(\x04R\x03rev\"\xc9\x04\n" +
+	"\x03rev\x18\b \x01(\x04R\x03rev\"\x80\x05\n" +
 	"\x04Loop\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x14\n" +
@@ -16593,7 +16726,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rended_wall_ms\x18\x10 \x01(\x03R\vendedWallMs\x12\x1b\n" +
 	"\tended_why\x18\x11 \x01(\tR\bendedWhy\x12\x14\n" +
 	"\x05holds\x18\x12 \x01(\rR\x05holds\x121\n" +
-	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\"\xf8\x03\n" +
+	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\x125\n" +
+	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\"\xf8\x03\n" +
 	"\x04Wait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12/\n" +
 	"\x05claim\x18\x02 \x01(\v2\x19.raftboard.board.v1.ClaimR\x05claim\x121\n" +
@@ -16876,7 +17010,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\xb2\x03\n" +
+	"_failed_op\"\xf3\x03\n" +
 	"\x05Tally\x12\x16\n" +
 	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
@@ -16895,7 +17029,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04held\x18\f \x01(\x04R\x04held\x12\x1c\n" +
 	"\tforbidden\x18\r \x01(\x04R\tforbidden\x12\x18\n" +
 	"\askipped\x18\x0e \x01(\x04R\askipped\x12\x12\n" +
-	"\x04done\x18\x0f \x01(\x04R\x04done\"O\n" +
+	"\x04done\x18\x0f \x01(\x04R\x04done\x12\x1a\n" +
+	"\boutdated\x18\x10 \x01(\x04R\boutdated\x12#\n" +
+	"\routdated_keys\x18\x11 \x03(\tR\foutdatedKeys\"O\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -16998,7 +17134,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xbb\x11\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x8d\x13\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -17045,7 +17181,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tfollow_up\x18K \x01(\v2\x1c.raftboard.board.v1.FollowUpH\x00R\bfollowUp\x127\n" +
 	"\asteered\x18L \x01(\v2\x1b.raftboard.board.v1.SteeredH\x00R\asteered\x127\n" +
 	"\atrigger\x18M \x01(\v2\x1b.raftboard.board.v1.TriggerH\x00R\atrigger\x124\n" +
-	"\x06firing\x18N \x01(\v2\x1a.raftboard.board.v1.FiringH\x00R\x06firing\x12\x12\n" +
+	"\x06firing\x18N \x01(\v2\x1a.raftboard.board.v1.FiringH\x00R\x06firing\x12A\n" +
+	"\vattempt_log\x18O \x01(\v2\x1e.raftboard.board.v1.AttemptLogH\x00R\n" +
+	"attemptLog\x12A\n" +
+	"\vitem_counts\x18P \x01(\v2\x1e.raftboard.board.v1.ItemCountsH\x00R\n" +
+	"itemCounts\x12J\n" +
+	"\x0efailure_streak\x18Q \x01(\v2!.raftboard.board.v1.FailureStreakH\x00R\rfailureStreak\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -17471,35 +17612,40 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Floor)(nil),            // 145: raftboard.board.v1.Floor
 	(*DigestAt)(nil),         // 146: raftboard.board.v1.DigestAt
 	(*Wording)(nil),          // 147: raftboard.board.v1.Wording
-	(*Post)(nil),             // 148: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 149: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 150: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 151: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 152: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 153: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 154: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 155: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 156: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 157: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 158: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 159: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 160: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 161: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 162: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 163: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 164: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 165: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 166: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 167: raftboard.board.v1.MarkRead
-	(*FileSettings)(nil),     // 168: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 169: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 170: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 171: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 172: raftboard.board.v1.Watermark
-	(*File)(nil),             // 173: raftboard.board.v1.File
-	(*FileChange)(nil),       // 174: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 175: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 176: raftboard.board.v1.Member
+	(*Report)(nil),           // 148: raftboard.board.v1.Report
+	(*Post)(nil),             // 149: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 150: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 151: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 152: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 153: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 154: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 155: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 156: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 157: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 158: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 159: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 160: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 161: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 162: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 163: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 164: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 165: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 166: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 167: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 168: raftboard.board.v1.MarkRead
+	(*Process)(nil),          // 169: raftboard.board.v1.Process
+	(*FileSettings)(nil),     // 170: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 171: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 172: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 173: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 174: raftboard.board.v1.Watermark
+	(*File)(nil),             // 175: raftboard.board.v1.File
+	(*FileChange)(nil),       // 176: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 177: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 178: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 179: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 180: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 181: raftboard.board.v1.FailureStreak
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -17508,251 +17654,258 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	23,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	24,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	25,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	26,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	27,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	28,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	32,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	33,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	34,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	35,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	36,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	37,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	38,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	39,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	29,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	30,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	31,  // 22: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	41,  // 23: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	44,  // 24: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	45,  // 25: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	40,  // 26: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	46,  // 27: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	47,  // 28: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	48,  // 29: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	52,  // 30: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	56,  // 31: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	53,  // 32: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	54,  // 33: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	57,  // 34: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 35: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	60,  // 36: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	61,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	62,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	66,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	67,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	68,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	59,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	69,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	72,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	90,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	94,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	95,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	96,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	97,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	98,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	99,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	100, // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	101, // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	148, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	149, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	150, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	151, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	152, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	153, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	154, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	155, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	156, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	157, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	158, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	159, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	160, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	161, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	162, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	163, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	164, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	165, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	166, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	74,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	75,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	76,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	78,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	87,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	88,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	167, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	64,  // 81: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	83,  // 82: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	84,  // 83: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	120, // 84: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 85: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	106, // 86: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	106, // 87: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	42,  // 88: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 89: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 90: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 91: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 92: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 93: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	50,  // 94: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 95: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 96: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 97: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 98: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 99: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 100: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 101: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 102: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	97,  // 103: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	148, // 104: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	156, // 105: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	157, // 106: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	158, // 107: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	159, // 108: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	160, // 109: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	161, // 110: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	49,  // 111: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 112: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 113: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	58,  // 114: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	65,  // 115: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 116: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 117: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 118: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 119: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 120: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 121: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 122: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	5,   // 123: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 124: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 125: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 126: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 127: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 128: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 129: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	79,  // 130: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	79,  // 131: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	81,  // 132: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	1,   // 133: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 134: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	85,  // 135: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	43,  // 136: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	91,  // 137: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	92,  // 138: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 139: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 140: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	93,  // 141: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 142: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 143: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	92,  // 144: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 145: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 146: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	105, // 147: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	168, // 148: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 149: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 150: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	110, // 151: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	108, // 152: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 153: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 154: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 155: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	113, // 156: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	82,  // 157: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	6,   // 158: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 159: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	115, // 160: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	57,  // 161: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 162: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	164, // 163: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	87,  // 164: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 165: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 166: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 167: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 168: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 169: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 170: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	121, // 171: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	120, // 172: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 173: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 174: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	127, // 175: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	126, // 176: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 177: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 178: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	132, // 179: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 180: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 181: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	147, // 182: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	113, // 183: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	130, // 184: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	115, // 185: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	134, // 186: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	131, // 187: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 188: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	132, // 189: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	133, // 190: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	115, // 191: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 192: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	82,  // 193: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	89,  // 194: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	169, // 195: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 196: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 197: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	122, // 198: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	106, // 199: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	123, // 200: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	170, // 201: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	102, // 202: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	103, // 203: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 204: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 205: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	142, // 206: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	136, // 207: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	107, // 208: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	114, // 209: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	116, // 210: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	118, // 211: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	119, // 212: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	141, // 213: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	146, // 214: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	140, // 215: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	108, // 216: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	109, // 217: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	111, // 218: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	124, // 219: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	145, // 220: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 221: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	102, // 222: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	103, // 223: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	104, // 224: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	139, // 225: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	138, // 226: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	102, // 227: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	137, // 228: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	117, // 229: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	171, // 230: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	172, // 231: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	173, // 232: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	174, // 233: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	175, // 234: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	176, // 235: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	144, // 236: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	107, // 237: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	125, // 238: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 239: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	128, // 240: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	129, // 241: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	85,  // 242: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	86,  // 243: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	21,  // 244: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	122, // 245: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	246, // [246:246] is the sub-list for method output_type
-	246, // [246:246] is the sub-list for method input_type
-	246, // [246:246] is the sub-list for extension type_name
-	246, // [246:246] is the sub-list for extension extendee
-	0,   // [0:246] is the sub-list for field type_name
+	148, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	26,  // 10: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	27,  // 11: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	28,  // 12: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	32,  // 13: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	33,  // 14: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	34,  // 15: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	35,  // 16: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	36,  // 17: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	37,  // 18: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	38,  // 19: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	39,  // 20: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	29,  // 21: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	30,  // 22: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	31,  // 23: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	41,  // 24: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	44,  // 25: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	45,  // 26: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	40,  // 27: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	46,  // 28: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	47,  // 29: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	48,  // 30: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	52,  // 31: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	56,  // 32: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	53,  // 33: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	54,  // 34: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	57,  // 35: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 36: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	60,  // 37: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	61,  // 38: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	62,  // 39: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 40: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	66,  // 41: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	67,  // 42: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	68,  // 43: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	59,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	69,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	72,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	90,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	94,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	95,  // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	96,  // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	97,  // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	98,  // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	99,  // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	100, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	101, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	149, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	150, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	151, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	152, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	153, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	154, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	155, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	156, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	157, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	158, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	159, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	160, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	161, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	162, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	163, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	164, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	165, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	166, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	167, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	78,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	87,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	88,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	168, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	83,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	84,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	148, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	120, // 86: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 87: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	106, // 88: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	106, // 89: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	169, // 90: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 91: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 92: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 93: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 94: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 95: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 96: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	50,  // 97: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 98: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 99: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 100: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 101: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 102: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 103: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 104: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 105: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	97,  // 106: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	149, // 107: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	157, // 108: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	158, // 109: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	159, // 110: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	160, // 111: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	161, // 112: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	162, // 113: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	49,  // 114: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 115: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 116: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	58,  // 117: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	65,  // 118: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 119: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 120: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 121: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 122: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 123: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 124: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 125: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	5,   // 126: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 127: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 128: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 129: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 130: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 131: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 132: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	79,  // 133: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	79,  // 134: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	81,  // 135: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	1,   // 136: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 137: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	85,  // 138: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	43,  // 139: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	91,  // 140: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	92,  // 141: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 142: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 143: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	93,  // 144: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 145: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 146: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	92,  // 147: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 148: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 149: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	105, // 150: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	170, // 151: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 152: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 153: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	110, // 154: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	108, // 155: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 156: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 157: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 158: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	113, // 159: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	82,  // 160: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	6,   // 161: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 162: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	115, // 163: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	169, // 164: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 165: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 166: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	165, // 167: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	87,  // 168: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 169: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 170: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 171: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 172: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 173: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 174: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	121, // 175: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	120, // 176: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 177: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 178: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	127, // 179: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	126, // 180: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 181: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 182: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	132, // 183: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 184: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 185: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	147, // 186: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	113, // 187: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	130, // 188: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	115, // 189: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	134, // 190: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	131, // 191: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 192: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	132, // 193: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	133, // 194: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	115, // 195: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 196: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	82,  // 197: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	89,  // 198: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	171, // 199: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 200: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 201: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	122, // 202: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	106, // 203: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	123, // 204: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	172, // 205: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	102, // 206: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	103, // 207: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 208: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 209: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	142, // 210: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	136, // 211: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	107, // 212: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	114, // 213: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	116, // 214: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	118, // 215: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	119, // 216: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	141, // 217: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	146, // 218: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	140, // 219: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	108, // 220: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	109, // 221: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	111, // 222: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	124, // 223: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	145, // 224: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 225: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	102, // 226: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	103, // 227: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	104, // 228: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	139, // 229: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	138, // 230: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	102, // 231: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	137, // 232: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	117, // 233: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	173, // 234: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	174, // 235: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	175, // 236: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	176, // 237: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	177, // 238: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	178, // 239: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	144, // 240: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	107, // 241: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	125, // 242: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 243: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	128, // 244: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	129, // 245: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	85,  // 246: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	86,  // 247: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	179, // 248: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	180, // 249: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	181, // 250: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	21,  // 251: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	122, // 252: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	253, // [253:253] is the sub-list for method output_type
+	253, // [253:253] is the sub-list for method input_type
+	253, // [253:253] is the sub-list for extension type_name
+	253, // [253:253] is the sub-list for extension extendee
+	0,   // [0:253] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -17762,6 +17915,7 @@ func file_fsm_pb_board_proto_init() {
 	}
 	file_fsm_pb_transcript_proto_init()
 	file_fsm_pb_files_proto_init()
+	file_fsm_pb_attempts_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -17841,6 +17995,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_WorkBatch)(nil),
 		(*Command_TriggerAdd)(nil),
 		(*Command_TriggerRemove)(nil),
+		(*Command_Report)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -17888,6 +18043,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[80].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[81].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[114].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[126].OneofWrappers = []any{
@@ -17929,6 +18085,9 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_Steered)(nil),
 		(*SnapshotRecord_Trigger)(nil),
 		(*SnapshotRecord_Firing)(nil),
+		(*SnapshotRecord_AttemptLog)(nil),
+		(*SnapshotRecord_ItemCounts)(nil),
+		(*SnapshotRecord_FailureStreak)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -764,6 +764,8 @@ type WhoRow struct {
 	Unread         uint32                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"`                                    // counted up to 1,000
 	Sessions       uint64                 `protobuf:"varint,11,opt,name=sessions,proto3" json:"sessions,omitempty"`                                // its active loops
 	LastSeenWallMs int64                  `protobuf:"varint,12,opt,name=last_seen_wall_ms,json=lastSeenWallMs,proto3" json:"last_seen_wall_ms,omitempty"`
+	Processes      []*ProcessRow          `protobuf:"bytes,13,rep,name=processes,proto3" json:"processes,omitempty"` // as in WorkerRow
+	Running        []*AttemptRow          `protobuf:"bytes,14,rep,name=running,proto3" json:"running,omitempty"`     // of items, as in LeaseRow
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -882,11 +884,25 @@ func (x *WhoRow) GetLastSeenWallMs() int64 {
 	return 0
 }
 
+func (x *WhoRow) GetProcesses() []*ProcessRow {
+	if x != nil {
+		return x.Processes
+	}
+	return nil
+}
+
+func (x *WhoRow) GetRunning() []*AttemptRow {
+	if x != nil {
+		return x.Running
+	}
+	return nil
+}
+
 var File_transport_pb_team_proto protoreflect.FileDescriptor
 
 const file_transport_pb_team_proto_rawDesc = "" +
 	"\n" +
-	"\x17transport/pb/team.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\"\xe4\x01\n" +
+	"\x17transport/pb/team.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1dtransport/pb/transcript.proto\"\xe4\x01\n" +
 	"\n" +
 	"InboxQuery\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
@@ -955,7 +971,7 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\x05limit\x18\x01 \x01(\rR\x05limit\"K\n" +
 	"\tWhoAnswer\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.raftboard.v1.WhoRowR\x04rows\x12\x14\n" +
-	"\x05total\x18\x02 \x01(\x04R\x05total\"\xca\x02\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\"\xb6\x03\n" +
 	"\x06WhoRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x14\n" +
@@ -969,7 +985,9 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\x06unread\x18\n" +
 	" \x01(\rR\x06unread\x12\x1a\n" +
 	"\bsessions\x18\v \x01(\x04R\bsessions\x12)\n" +
-	"\x11last_seen_wall_ms\x18\f \x01(\x03R\x0elastSeenWallMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\x11last_seen_wall_ms\x18\f \x01(\x03R\x0elastSeenWallMs\x126\n" +
+	"\tprocesses\x18\r \x03(\v2\x18.raftboard.v1.ProcessRowR\tprocesses\x122\n" +
+	"\arunning\x18\x0e \x03(\v2\x18.raftboard.v1.AttemptRowR\arunningB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_team_proto_rawDescOnce sync.Once
@@ -999,6 +1017,8 @@ var file_transport_pb_team_proto_goTypes = []any{
 	(*ProjectRow)(nil),  // 11: raftboard.v1.ProjectRow
 	(*pb.Ended)(nil),    // 12: raftboard.board.v1.Ended
 	(*pb.PathLock)(nil), // 13: raftboard.board.v1.PathLock
+	(*ProcessRow)(nil),  // 14: raftboard.v1.ProcessRow
+	(*AttemptRow)(nil),  // 15: raftboard.v1.AttemptRow
 }
 var file_transport_pb_team_proto_depIdxs = []int32{
 	11, // 0: raftboard.v1.InboxAnswer.rows:type_name -> raftboard.v1.ProjectRow
@@ -1008,11 +1028,13 @@ var file_transport_pb_team_proto_depIdxs = []int32{
 	13, // 4: raftboard.v1.LocksAnswer.locks:type_name -> raftboard.board.v1.PathLock
 	13, // 5: raftboard.v1.LocksAnswer.waiting:type_name -> raftboard.board.v1.PathLock
 	10, // 6: raftboard.v1.WhoAnswer.rows:type_name -> raftboard.v1.WhoRow
-	7,  // [7:7] is the sub-list for method output_type
-	7,  // [7:7] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	14, // 7: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
+	15, // 8: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_team_proto_init() }
@@ -1020,6 +1042,7 @@ func file_transport_pb_team_proto_init() {
 	if File_transport_pb_team_proto != nil {
 		return
 	}
+	file_transport_pb_attempts_proto_init()
 	file_transport_pb_transcript_proto_init()
 	file_transport_pb_team_proto_msgTypes[0].OneofWrappers = []any{}
 	file_transport_pb_team_proto_msgTypes[2].OneofWrappers = []any{}

@@ -1,0 +1,79 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Logs returns the attempts at an item with their hosts, progress and counts, and the output of one of them.
+func (b *Board) Logs(ctx context.Context, q *wirepb.LogsQuery, opts ReadOptions) (*wirepb.LogsAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Logs{Logs: q}})
+	return resp.GetLogs(), at, err
+}
+
+// Runs counts the items of each run of nested keys, such as claims/monday/**.
+func (b *Board) Runs(ctx context.Context, q *wirepb.RunsQuery, opts ReadOptions) (*wirepb.RunsAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Runs{Runs: q}})
+	return resp.GetRuns(), at, err
+}
+
+// Report stores output, progress and counts of the caller's attempts at once. Result.Results has the refusals of single
+// reports. A job that has its Lease uses [Lease.Logger] and [Lease.Progress] instead. It needs feature level 4.
+func (b *Board) Report(ctx context.Context, attempts ...*boardpb.AttemptReport) (*boardpb.Result, error) {
+	return b.send(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: attempts}}})
+}
+
+// logPollInterval is how often FollowLogs asks. Output makes no events, so there is nothing to watch.
+const logPollInterval = 300 * time.Millisecond
+
+// FollowLogs calls each a few times a second with the output that is new, which may be none. It goes on through
+// outages and later attempts until the item is done, parked or cancelled. If q names an attempt, it follows only that one.
+// It returns ErrNotFound if the item is removed meanwhile.
+func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*wirepb.LogsAnswer) error) error {
+	onlyOne := q.GetAttempt() > 0 || q.GetGeneration() > 0
+	q = proto.CloneOf(q)
+	for answered := false; ; answered = true {
+		got, _, err := b.Logs(ctx, q, ReadOptions{})
+		if err != nil && (!answered || !survivable(err)) {
+			return err
+		}
+		if err == nil {
+			if err := each(got); err != nil {
+				return err
+			}
+			q.Attempt, q.Generation, q.FromStdout, q.FromStderr = 0, got.Generation, got.NextStdout, got.NextStderr
+			switch next := generationAfter(got); {
+			case got.More:
+			case onlyOne || next == 0 && hasEnded(got.Status):
+				return nil
+			case next > 0:
+				q.Generation, q.FromStdout, q.FromStderr = next, 0, 0
+				continue
+			}
+		}
+		if err := b.c.rest(ctx, logPollInterval); err != nil {
+			return err
+		}
+	}
+}
+
+// generationAfter is that of the attempt which followed the one of a log, or 0.
+func generationAfter(log *wirepb.LogsAnswer) uint64 {
+	for _, attempt := range slices.Backward(log.Attempts) {
+		if attempt.Generation > log.Generation {
+			return attempt.Generation
+		}
+	}
+	return 0
+}
+
+func hasEnded(status boardpb.ItemStatus) bool {
+	return slices.Contains([]boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, boardpb.ItemStatus_ITEM_STATUS_DONE,
+		boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_CANCELLED}, status)
+}

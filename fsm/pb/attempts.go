@@ -1,0 +1,18 @@
+package boardpb
+
+// The limits of reports.
+const (
+	LogTailBytes     = 32 << 10  // what the board keeps of each stream of an attempt
+	MaxLogPieces     = 128       // of one attempt
+	MaxReports       = 1024      // attempts in one Report
+	MaxReportBytes   = 512 << 10 // output in one Report
+	MaxProgressBytes = 512
+	MaxCountNames    = 16 // of one item
+)
+
+// Values of Result.Field.
+const (
+	FieldLogsOff      = "logs_off"       // the board took a Report without its output
+	FieldLeftToOthers = "left_to_others" // the ready items wait for a worker that has not failed them
+	FieldBackingOff   = "backing_off"    // the worker has failed several items in a row, and must pause
+)

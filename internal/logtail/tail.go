@@ -1,0 +1,64 @@
+package logtail
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// End is the offset behind a piece.
+func End(piece *boardpb.Output) uint64 { return piece.GetOffset() + uint64(len(piece.GetData())) }
+
+// From is the part of a piece from an offset on. It shares the data.
+func From(piece *boardpb.Output, offset uint64) *boardpb.Output {
+	if offset <= piece.Offset {
+		return piece
+	}
+	offset = min(offset, End(piece))
+	return &boardpb.Output{Stdout: piece.Stdout, Offset: offset, Data: piece.Data[offset-piece.Offset:]}
+}
+
+// Append returns a log with more pieces, of which it keeps the last boardpb.LogTailBytes of each stream. It skips
+// what the log has passed already. It changes neither the log nor the pieces, and copies what it takes from those.
+func Append(log []*boardpb.Output, pieces ...*boardpb.Output) []*boardpb.Output {
+	ends, sizes := map[bool]uint64{}, map[bool]int{}
+	var all []*boardpb.Output
+	for _, piece := range slices.Concat(log, pieces) {
+		if piece = From(piece, ends[piece.Stdout]); len(piece.Data) > 0 {
+			all, ends[piece.Stdout] = append(all, piece), End(piece)
+			sizes[piece.Stdout] += len(piece.Data)
+		}
+	}
+	var kept []*boardpb.Output
+	for _, piece := range all {
+		surplus := min(max(sizes[piece.Stdout]-boardpb.LogTailBytes, 0), len(piece.Data))
+		if sizes[piece.Stdout] -= surplus; surplus < len(piece.Data) {
+			kept = append(kept, From(piece, piece.Offset+uint64(surplus)))
+		}
+	}
+	// Streams that alternate make too many pieces. The oldest then lose their order, and no text.
+	kept = joined(kept)
+	if surplus := len(kept) - boardpb.MaxLogPieces; surplus > 0 {
+		oldest := kept[:surplus+2]
+		kept = joined(slices.Concat(Stream(oldest, true), Stream(oldest, false), kept[len(oldest):]))
+	}
+	return slices.Clone(kept[max(0, len(kept)-boardpb.MaxLogPieces):])
+}
+
+// Stream returns the pieces of one stream.
+func Stream(log []*boardpb.Output, stdout bool) []*boardpb.Output {
+	return slices.DeleteFunc(slices.Clone(log), func(piece *boardpb.Output) bool { return piece.Stdout != stdout })
+}
+
+// joined copies pieces, and makes one of those that continue each other.
+func joined(pieces []*boardpb.Output) (out []*boardpb.Output) {
+	for len(pieces) > 0 {
+		first, parts := pieces[0], [][]byte{pieces[0].Data}
+		for n := 1; n < len(pieces) && pieces[n].Stdout == first.Stdout && pieces[n].Offset == End(pieces[n-1]); n++ {
+			parts = append(parts, pieces[n].Data)
+		}
+		out = append(out, &boardpb.Output{Stdout: first.Stdout, Offset: first.Offset, Data: slices.Concat(parts...)})
+		pieces = pieces[len(parts):]
+	}
+	return out
+}
