@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -17,7 +18,20 @@ func (w writes) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Resu
 // Queue counts the items of a pattern by status. It also tells how many of them are stuck, and which
 // rules apply to them.
 func (b *Board) Queue(ctx context.Context, pattern string, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
-	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Queue{Queue: &wirepb.QueueQuery{Pattern: pattern}}})
+	return b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern}, opts)
+}
+
+// QueueWithSums is Queue, and also adds up what the jobs have counted in all attempts at the items that are on the board.
+func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
+	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Sums: true}, opts)
+	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster with an older node has no counts
+		return b.Queue(ctx, pattern, opts)
+	}
+	return queue, at, err
+}
+
+func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Queue{Queue: q}})
 	queue := resp.GetQueue()
 	if counts := queue.GetCounts(); counts.GetCancelled() > 0 { // the node shows them as parked to older clients
 		if counts.Parked -= counts.Cancelled; counts.Parked+queue.Stuck == 0 {

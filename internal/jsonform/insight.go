@@ -66,6 +66,7 @@ func Workers(rev uint64, a *wirepb.WorkersAnswer) Object {
 			if w.LastError != nil {
 				o.Add("last_error", append(Obj("key", w.LastErrorKey, "time", Time(w.LastErrorWallMs)), Preview(w.LastError)...))
 			}
+			o.AddSet("processes", Each(w.Processes, processRow))
 			return o
 		}))
 }

@@ -57,7 +57,10 @@ func traceRow(row *wirepb.TraceRow) Object {
 
 // Why explains the state of a key or a phase.
 func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirepb.WhyRow) string) Object {
-	return Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
+	o := Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
+	o.AddSet("running", Attempt(answer.GetRunning()))
+	o.AddSet("sums", Sums(answer.GetSums()))
+	return o
 }
 
 func whyRow(r *wirepb.WhyRow, command string) Object {

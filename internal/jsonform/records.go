@@ -81,6 +81,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
 		o.AddSet("heartbeat_at", Time(heartbeatWall(row)))
 	}
+	o.AddSet("running", Attempt(row.GetRunning()))
 	return o
 }
 

@@ -106,5 +106,7 @@ func agentObject(row *wirepb.WhoRow) Object {
 		"waits_for_paths", append([]string{}, row.WaitsForPaths...), "unread", row.Unread, "sessions", row.Sessions)
 	o.AddSet("question", row.Question)
 	o.AddSet("last_seen", Time(row.LastSeenWallMs))
+	o.AddSet("processes", Each(row.Processes, processRow))
+	o.AddSet("running", Each(row.Running, Attempt))
 	return o
 }

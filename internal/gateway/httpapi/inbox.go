@@ -32,7 +32,7 @@ func inboxRoutes() group {
 		"SentBack":   "key by",
 		"PlanChange": "key version:int author deleted?:bool",
 		"Agent": `name status items:[string] held:int paths:[string] locks:int waits_for:[string] waits_for_paths:[string] unread:int
-			sessions:int question?:int last_seen?:time`,
+			processes?:[ProcessRow] running?:[Attempt] sessions:int question?:int last_seen?:time`,
 	}}
 }
 

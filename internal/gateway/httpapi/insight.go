@@ -23,7 +23,7 @@ func insightRoutes() group {
 		"FailureExample": "key reason",
 		"GraphNode":      "key level:int status? counts?:Counts more_prerequisites?:int more_dependents?:int",
 		"GraphEdge":      "from to kind",
-		"Worker":         "name held:int waiting:int done:int failed:int per_second:number last_seen?:time last_error?:WorkerError",
+		"Worker":         "name held:int waiting:int done:int failed:int per_second:number last_seen?:time last_error?:WorkerError processes?:[ProcessRow]",
 		"WorkerError":    "key time:time ...Preview",
 		"ActivityPoint":  "time:time span_ms:int posted:int done:int failed:int parked:int cancelled:int waiting:int held:int",
 		"Forecast":       "pattern left:int per_second:number time_left_ms?:int unknown? rule? open?:bool",

@@ -24,7 +24,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/items/unpark", id: "unparkItems", summary: "Make parked items claimable again",
 			handler: handle(unparkItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
-			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int"},
+			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
 			handler: handle(cancelItems), answer: steered},
 		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
@@ -34,7 +34,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",
 			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
-			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule]"},
+			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule] sums?:{number}"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
@@ -120,10 +120,15 @@ type queuePattern struct {
 
 func getQueue(q *request, in *struct {
 	queuePattern
+	Sums bool `query:"sums" doc:"Also add up what the jobs have counted, in all attempts at the items that are on the board."`
 	reading
 }) (jsonform.Object, error) {
 	opts := q.readOptions(in.reading)
-	got, read, err := q.board.Queue(q.ctx, in.Pattern, opts)
+	count := q.board.Queue
+	if in.Sums {
+		count = q.board.QueueWithSums
+	}
+	got, read, err := count(q.ctx, in.Pattern, opts)
 	if err == nil && q.knowsNoCancel() {
 		err = q.cancelledAsParked(in.Pattern, got, opts)
 	}
@@ -131,6 +136,9 @@ func getQueue(q *request, in *struct {
 		return nil, err
 	}
 	o := jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs))
+	if in.Sums {
+		o.Add("sums", jsonform.Sums(got.Sums))
+	}
 	return append(o, jsonform.QueueSteering(got)...), nil
 }
 

@@ -16,7 +16,7 @@ func (a *api) groups() []group {
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(),
-		searchRoutes(), triggerRoutes(), insightRoutes(),
+		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

@@ -1,0 +1,48 @@
+package httpapi
+
+import (
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func attemptRoutes() group {
+	return group{name: "attempts", about: "What jobs print, how far they are and where they run.", routes: []route{
+		{method: "GET", path: onBoard + "/logs", id: "getLogs", summary: "List the attempts at an item, with the output of one",
+			handler: handle(getLogs), answer: `rev:int key status attempts:[Attempt] sums:{number} generation:int pieces:[LogPiece]
+				next_stdout:int next_stderr:int more:bool logs_off:bool`},
+		{method: "GET", path: onBoard + "/runs", id: "listRuns", summary: "Count the items of each run of nested keys, such as claims/monday/**",
+			handler: handle(listRuns), answer: "rev:int runs:[Run] next?"},
+	}, shapes: shapes{
+		"Attempt": `key generation:int attempt?:int worker process?:Process began_wall_ms?:int ran_ms:int ended_by? reason? quiet_ms?:int
+			last_line? progress? progress_wall_ms?:int counts?:{number} printed_bytes?:int stdout_is_result?:bool log_gone?:bool
+			rejected?:bool shares_key?`,
+		"LogPiece":   "stdout:bool text data? dropped?:int",
+		"Process":    "host pid:int slot?:int worker_id? pattern? backs_off_alone?:bool",
+		"ProcessRow": "process:Process failures:int backing_off:bool probe_in_ms?:int last_error_key? last_error?",
+		"Run":        "counts:Counts sums:{number}",
+	}}
+}
+
+func getLogs(q *request, in *struct {
+	Key        string `query:"key" required:"true" doc:"The item."`
+	Attempt    uint32 `query:"attempt" doc:"The number of the attempt whose output to return. The default is the newest."`
+	Generation uint64 `query:"generation" doc:"Or its generation. To follow a log, send that of the previous answer."`
+	FromStdout uint64 `query:"from_stdout" doc:"The value of next_stdout in the previous answer."`
+	FromStderr uint64 `query:"from_stderr" doc:"The value of next_stderr in the previous answer."`
+	Raw        bool   `query:"raw" doc:"Return the bytes as they were printed, in base64, instead of cleaned text."`
+	reading
+}) (jsonform.Object, error) {
+	query := &wirepb.LogsQuery{Key: in.Key, Attempt: in.Attempt, Generation: in.Generation, FromStdout: in.FromStdout, FromStderr: in.FromStderr, Raw: in.Raw}
+	found, read, err := q.board.Logs(q.ctx, query, q.readOptions(in.reading))
+	return jsonform.Logs(read.Rev, in.Key, found), err
+}
+
+func listRuns(q *request, in *struct {
+	Pattern string `query:"pattern" doc:"The default is every item."`
+	Limit   uint32 `query:"limit" doc:"The default is 50, and the most is 1,000."`
+	After   string `query:"after" doc:"The value of next on the previous page."`
+	reading
+}) (jsonform.Object, error) {
+	found, read, err := q.board.Runs(q.ctx, &wirepb.RunsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After}, q.readOptions(in.reading))
+	return jsonform.Runs(read.Rev, found), err
+}
