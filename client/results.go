@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,6 +32,37 @@ func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) i
 					return
 				}
 			}
+		}
+	}
+}
+
+// WaitForQueue asks instead of watching, because an item that the caller may not even read can leave the queue stuck.
+const (
+	firstQueuePoll = 20 * time.Millisecond
+	lastQueuePoll  = 500 * time.Millisecond
+	// A pattern that takes long to count is counted less often, but at least this often.
+	slowestQueuePoll = 5 * time.Second
+)
+
+// WaitForQueue waits until no item of a pattern can finish unless somebody steers it, and the queue is not open.
+// All items are then done, unless the answer counts parked, cancelled or blocked ones. A pattern without items
+// ends the wait at once. It goes on through outages. If ctx ends first, it returns the context's error with the
+// last answer, which may be nil.
+func (b *Board) WaitForQueue(ctx context.Context, pattern string) (*wirepb.QueueAnswer, error) {
+	var last *wirepb.QueueAnswer
+	for pause := firstQueuePoll; ; pause = min(2*pause, lastQueuePoll) {
+		began := time.Now()
+		queue, _, err := b.Queue(ctx, pattern, ReadOptions{})
+		switch {
+		case err == nil && !MoreToCome(queue):
+			return queue, nil
+		case err == nil:
+			last, pause = queue, max(pause, min(4*time.Since(began), slowestQueuePoll))
+		case !survivable(err):
+			return last, cmp.Or(ctx.Err(), err)
+		}
+		if err := b.c.rest(ctx, pause); err != nil {
+			return last, err
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,6 +29,8 @@ type resultFlags struct {
 	all, inputColumns, bom bool
 	follow, untilEmpty     bool
 	count                  uint
+	wait                   time.Duration
+	waits                  bool // --wait was given, perhaps as 0
 }
 
 func (f resultFlags) check(form render.Form) error {
@@ -38,6 +41,10 @@ func (f resultFlags) check(form render.Form) error {
 		return exitcode.Usagef("add -o csv", "--bom and --input-columns are for CSV")
 	case (f.untilEmpty || f.count > 0) && !f.follow:
 		return exitcode.Usagef("add --follow", "--until-empty and --count say when --follow ends")
+	case f.wait < 0:
+		return exitcode.Usagef("--wait 1h", "--wait %v is below zero", f.wait)
+	case f.waits && f.follow:
+		return exitcode.Usagef("leave out one of them", "--wait prints once at the end, and --follow prints each item as it finishes")
 	case f.follow && (f.all || f.inputColumns || f.order != orderByKey):
 		return exitcode.Usagef("leave out --follow, and export once the work is done",
 			"--follow prints each item as it finishes, so it cannot take --all, --order or --input-columns")
@@ -47,14 +54,19 @@ func (f resultFlags) check(form render.Form) error {
 
 func (a *app) resultsCommand() *cobra.Command {
 	var f resultFlags
-	c := cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
 		Long: `Standard error counts the items that are unfinished, cancelled or removed. With -o csv, each field
 of the results gets a column, and text that a spreadsheet would run as a formula gets a leading
-apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.`,
+apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
+
+--wait prints once no item can still finish and the queue is not open. It exits with 0 if all items
+are done, 4 if some are not, 3 if none matches, and 124 if the time runs out first.`,
 		Example: `raftboard results 'claims/*'
 raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
+			f.waits = c.Flags().Changed("wait")
 			if err := f.check(a.console.Out.Form); err != nil {
 				return err
 			}
@@ -65,6 +77,9 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 			if f.follow {
 				return a.followResults(ctx, b, cli.AsPattern(args[0]), f)
 			}
+			if f.waits {
+				return a.awaitResults(ctx, b, cli.AsPattern(args[0]), f)
+			}
 			return a.results(ctx, b, cli.AsPattern(args[0]), f)
 		}})
 	fs := c.Flags()
@@ -72,6 +87,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.BoolVar(&f.all, "all", false, "also print unfinished and cancelled items, with their status and reason")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
+	fs.DurationVar(&f.wait, "wait", 0, "first wait up to this long for the items to end (default: do not wait)")
 	fs.BoolVar(&f.follow, "follow", false, "keep running, and print each item as it finishes")
 	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, exit once no item can still finish and the queue is not open")
 	fs.UintVar(&f.count, "count", 0, "with --follow, exit after this many items")
@@ -92,7 +108,26 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	if err != nil {
 		return cli.Refused(err)
 	}
-	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
+	totals, err := a.printResults(ctx, b, pattern, f, queue)
+	if err != nil {
+		return err
+	}
+	defer a.console.SayRev(read.Rev)
+	switch notDone, statuses := jsonform.Unfinished(queue.GetCounts()); {
+	case notDone > 0:
+		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
+	case totals.done == 0 && jsonform.RemovedText(totals.removed) == "":
+		a.console.Warn("no item matches %s", pattern)
+	}
+	if queue.GetOpen() {
+		a.console.Warn("the queue is open, so more items are coming")
+	}
+	return nil
+}
+
+// printResults prints the items of a queue that has just been counted, and warns of what the output lacks.
+func (a *app) printResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, queue *wirepb.QueueAnswer) (resultTotals, error) {
+	notDone, _ := jsonform.Unfinished(queue.GetCounts())
 	rows, spool := a.newResultRows(f), &resultSpool{memory: spoolMemory}
 	spool.records.NoDisk = func(cause error) {
 		a.console.Warn("note: the results stay in memory (%v); set TMPDIR to a folder with room for them", cause)
@@ -104,7 +139,7 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	}
 	totals, err := a.readResults(ctx, b, pattern, f, take)
 	if err != nil {
-		return err
+		return totals, err
 	}
 	if f.order == orderByPosting {
 		spool.sortByPosting()
@@ -113,27 +148,22 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	summary.AddSet("cancelled", queue.GetCounts().GetCancelled())
 	summary.AddSet("open", queue.GetOpen())
 	if err := a.printSpooled(spool, rows, render.From(summary)); err != nil {
-		return err
+		return totals, err
 	}
-	defer a.console.SayRev(read.Rev)
 	if totals.incomplete > 0 {
 		a.console.WarnOfLoss("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.incomplete, "item"))
 	}
 	a.warnWithheld(totals.withheld)
-	switch removed := a.warnRemoved(totals.removed); {
-	case notDone > 0:
-		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
-	case totals.done == 0 && !removed:
-		a.console.Warn("no item matches %s", pattern)
-	}
-	if queue.GetOpen() {
-		a.console.Warn("the queue is open, so more items are coming")
-	}
-	return nil
+	a.warnRemoved(totals.removed)
+	return totals, nil
 }
 
 func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, take func(*wirepb.ItemResult) error) (totals resultTotals, err error) {
-	for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: f.all}, a.remote.Reading()) {
+	opts := a.remote.Reading()
+	if f.waits { // a node that lags would leave out the last results
+		opts.Consistency = client.Linearizable
+	}
+	for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: f.all}, opts) {
 		if err != nil {
 			return totals, cli.Refused(err)
 		}

@@ -1,0 +1,93 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// awaitResults prints the results once nothing more can happen, and fails unless all items are done.
+func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
+	// The first read is no part of the wait, so a wrong address fails at once, and even the shortest wait sees a finished queue.
+	queue, _, err := b.Queue(ctx, pattern, client.ReadOptions{})
+	if err != nil {
+		return cli.Refused(err)
+	}
+	if client.MoreToCome(queue) {
+		if queue.GetOpen() {
+			a.console.Warn("%s", a.openText(queue))
+		}
+		waiting, cancel := context.WithTimeout(ctx, f.wait)
+		defer cancel()
+		last, err := b.WaitForQueue(waiting, pattern)
+		if queue = cmp.Or(last, queue); err != nil && waiting.Err() != nil && ctx.Err() == nil {
+			return &exitcode.Error{Status: exitcode.Timeout,
+				Msg:  fmt.Sprintf("%s has not ended within %v; at the last count: %s", pattern, f.wait, queueText(queue)),
+				Hint: a.console.Hint("run the command again to wait longer; {claims $pattern} shows what is running", pattern)}
+		}
+		if err != nil {
+			return cli.Refused(err)
+		}
+	}
+	totals, err := a.printResults(ctx, b, pattern, f, queue)
+	switch notDone, _ := jsonform.Unfinished(queue.GetCounts()); {
+	case err != nil:
+		return err
+	case notDone > 0:
+		return a.explainNotDone(ctx, b, pattern, queue)
+	case totals.done == 0:
+		return &exitcode.Error{Status: exitcode.NotFound, Msg: "no item matches " + pattern,
+			Hint: a.console.Hint("{queue-list} counts the items; to wait for some that are not posted yet, first run {queue-open $pattern}", pattern)}
+	}
+	return nil
+}
+
+// queueText counts the items of a queue, and names the rules that keep it from ending.
+func queueText(queue *wirepb.QueueAnswer) string {
+	notes := []string{fmt.Sprintf("%d done", queue.GetCounts().GetDone())}
+	if notDone, statuses := jsonform.Unfinished(queue.GetCounts()); notDone > 0 {
+		notes[0] += fmt.Sprintf(", %d not done (%s)", notDone, statuses)
+	}
+	if i := slices.IndexFunc(queue.GetRules(), func(row *wirepb.RuleRow) bool { return row.HoldsBack != "" }); i >= 0 {
+		notes = append(notes, heldBackText(queue.Rules[i].HoldsBack, queue.Rules[i].Rule.GetPattern()))
+	}
+	if queue.GetOpen() {
+		notes = append(notes, "the queue is open")
+	}
+	return joinNotes(notes...)
+}
+
+// namedReasons is how many items explainNotDone names.
+const namedReasons = 10
+
+// explainNotDone gives the reasons of the first few items that keep a queue from being done.
+func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern string, queue *wirepb.QueueAnswer) error {
+	// The queue names the causes, which may lie outside the pattern, but no cancelled item that nothing needs.
+	causes := queue.GetParked()
+	own, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, Limit: namedReasons,
+		States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}, client.ReadOptions{})
+	if err != nil {
+		return cli.Refused(err)
+	}
+	for _, row := range own.GetLeases() {
+		if !slices.ContainsFunc(causes, func(l *boardpb.Lease) bool { return l.Key == row.Lease.Key }) {
+			causes = append(causes, row.Lease)
+		}
+	}
+	text, first := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue)), ""
+	for _, item := range causes[:min(len(causes), namedReasons)] {
+		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, item.Status().Word(), render.Safe(stuckReason(item)))
+		first = cmp.Or(first, item.Key)
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: text,
+		Hint: a.console.Hint("{why $key} says how to get an item moving; --all prints every item with its reason", cmp.Or(first, "KEY"))}
+}
