@@ -59,6 +59,7 @@ var Actions = map[string]Action{
 	"claim-next":        {"claim", "--next $1", inLoop, `POST /claims with {"next":$1}`},
 	"claims":            {"claims", "", readsBoard, "GET /claims"},
 	"claims-parked":     {"claims", "--parked", readsBoard, "GET /claims?state=parked"},
+	"logs":              {"logs", "$1", readsBoard, "GET /logs?key=$1"},
 	"complete":          {"complete", "$1", inLoop, ""},
 	"fail":              {"fail", "$1", inLoop, ""},
 	"force-release":     {"release", "$1 --force --reason TEXT", inLoop, `POST /items/release with {"key":$1}`},
@@ -138,6 +139,7 @@ var Actions = map[string]Action{
 	// Boards.
 	"board-list":     {"board list", "", readsCluster, "GET /v1/boards"},
 	"board-settings": {"board settings", "", readsBoard, "PUT /settings"},
+	"keep-logs":      {"board settings", "keep_logs=1", onBoard, "PUT /settings and keep_logs"},
 	"board-compact":  {"board compact", "--before $1", onBoard, "POST /compact"},
 	"board-fork":     {"board fork", "$1 NEWNAME", onCluster, "POST /v1/boards/$1/fork"},
 	"board-delete":   {"board delete", "$1", onCluster, "DELETE /v1/boards/$1"},

@@ -65,6 +65,9 @@ func Settings(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) Objec
 		}
 		list = append(list, n)
 	}
+	if s.KeepLogs != nil {
+		o.Add("keep_logs", *s.KeepLogs)
+	}
 	o.AddSet("members", s.GetFiles().GetMembers())
 	o.AddSet("without", SurfaceWords(s.GetWithout()))
 	o.Add("namespaces", list)

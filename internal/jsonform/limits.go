@@ -66,6 +66,9 @@ func FlagNumber(set bool) uint64 {
 // EffectiveSettings fills in the limits that a board left to their defaults.
 func EffectiveSettings(s *boardpb.BoardSettings) *boardpb.BoardSettings {
 	out := &boardpb.BoardSettings{Namespaces: s.GetNamespaces(), Files: proto.CloneOf(s.GetFiles()), Without: s.GetWithout()}
+	if s != nil {
+		out.KeepLogs = s.KeepLogs
+	}
 	for _, one := range Limits() {
 		one.Set(out, cmp.Or(one.Get(s), one.Default))
 	}

@@ -34,6 +34,7 @@ type Schema struct {
 	FileWindowMS    units.Millis      `json:"file_window_ms" yaml:"file_window_ms"`
 	MaxFileWaitMS   units.Millis      `json:"max_file_wait_ms" yaml:"max_file_wait_ms"`
 	AnyFileRate     uint32            `json:"any_file_rate" yaml:"any_file_rate"`
+	KeepLogs        *bool             `json:"keep_logs" yaml:"keep_logs" doc:"Store what jobs print. If it is absent, a new board does, and an existing one stays as it is."`
 	Members         []string          `json:"members" yaml:"members"`
 	Namespaces      []schemaNamespace `json:"namespaces" yaml:"namespaces"`
 }
@@ -62,7 +63,7 @@ func (f *Schema) Settings() (s *boardpb.BoardSettings, err error) {
 		Writes: f.FileWrites, WindowMs: uint32(f.FileWindowMS), MaxWaitMs: uint32(f.MaxFileWaitMS), AnyRate: f.AnyFileRate == 1, Members: f.Members}
 	s = &boardpb.BoardSettings{MaxValueBytes: uint64(f.MaxValueBytes), MaxBoardBytes: uint64(f.MaxBoardBytes),
 		HistoryVersions: f.HistoryVersions, MaxChanges: f.MaxChanges, MaxNotes: f.MaxNotes, MaxChangeAgeMs: int64(f.MaxChangeAgeMS),
-		MaxTombstones: f.MaxTombstones, MaxAudit: f.MaxAudit, ConflictNames: f.ConflictNames, LeaseStates: f.LeaseStates, Files: files}
+		MaxTombstones: f.MaxTombstones, MaxAudit: f.MaxAudit, ConflictNames: f.ConflictNames, LeaseStates: f.LeaseStates, Files: files, KeepLogs: f.KeepLogs}
 	if s.Without, err = ParseSurfaces(f.Without); err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func boardAdminRoutes() group {
 		{method: "POST", path: onBoard + "/fork", id: "forkBoard", summary: "Copy a board to a new one",
 			handler: handle(forkBoard), answer: "Result"},
 	}, shapes: shapes{
-		"Settings": limits + "members?:[string] without?:[string] namespaces:[Namespace]",
+		"Settings": limits + "keep_logs?:bool members?:[string] without?:[string] namespaces:[Namespace]",
 		"Namespace": `pattern mode writer? purpose? lease_ms?:int max_value_bytes?:int max_attempts?:int keep_done?:int keep_done_ms?:int
 			keep_results?:bool unique?:bool one_line?:bool counts?:Counts`,
 		"BoardRow": "board rev:int keys:int bytes:int oldest_rev:int oldest_why? incarnation? implicit?:bool closed_rev?:int memory_bytes?:int",

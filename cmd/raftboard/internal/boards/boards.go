@@ -263,6 +263,7 @@ default. The board's limits are ` + settingNames() + `.
   max_attempts        park an item after this many attempts
   lease_ms            give leases this duration by default
   without=FEATURES    turn off ` + jsonform.EverySurface() + `; without= turns all on
+  keep_logs=1         store what jobs print, for raftboard logs; keep_logs=0 stops that
 
 Without a PATTERN, those five change every leased namespace.`,
 		Example: `raftboard board settings

@@ -27,6 +27,9 @@ func settingsText(s *boardpb.BoardSettings) string {
 	for _, one := range jsonform.Limits() {
 		lines = append(lines, fmt.Sprintf("%s=%d", one.Name, one.Get(s)))
 	}
+	if s.KeepLogs != nil {
+		lines = append(lines, fmt.Sprintf("keep_logs=%d", jsonform.FlagNumber(*s.KeepLogs)))
+	}
 	if words := jsonform.SurfaceWords(s.GetWithout()); len(words) > 0 {
 		lines = append(lines, "without="+strings.Join(words, ","))
 	}
@@ -42,6 +45,14 @@ func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) e
 			if s.Without, err = surfaces(strings.FieldsFunc(value, func(r rune) bool { return r == ',' })); err != nil {
 				return err
 			}
+			continue
+		}
+		if name == "keep_logs" {
+			keep, err := strconv.ParseBool(value)
+			if err != nil {
+				return exitcode.Usagef("keep_logs=1 stores what jobs print, and keep_logs=0 does not", "%q is neither 1 nor 0", value)
+			}
+			s.KeepLogs = &keep
 			continue
 		}
 		if !is && strings.Contains(arg, "*") && !strings.Contains(arg, ":") {
