@@ -1,7 +1,6 @@
 package platform
 
 import (
-	"bytes"
 	"os"
 	"strconv"
 	"syscall"
@@ -56,9 +55,7 @@ func (g *Group) onlyZombies() bool {
 }
 
 func memberState(pid, group string) (member, runs bool) {
-	stat, _ := os.ReadFile("/proc/" + pid + "/stat") // a process that is gone is no member
-	// The state, the parent and the group follow the name, which may contain anything.
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	member = len(fields) > 2 && string(fields[2]) == group
+	fields := statOf(pid)
+	member = len(fields) > 2 && fields[2] == group
 	return member, member && fields[0][0] != 'Z'
 }

@@ -66,3 +66,13 @@ func CPUTime() time.Duration {
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &own)
 	return time.Duration(own.Utime.Nano() + own.Stime.Nano())
 }
+
+// CopyInBackground starts a process that copies a pipe to a file until the pipe ends, and may outlive this one.
+func CopyInBackground(to, pipe *os.File) error {
+	if err := syscall.SetNonblock(int(pipe.Fd()), false); err != nil {
+		return err
+	}
+	cat := exec.Command("cat")
+	cat.Stdin, cat.Stdout, cat.SysProcAttr = pipe, to, OwnSession()
+	return cat.Start()
+}

@@ -121,3 +121,6 @@ func CPUTime() (spent time.Duration) {
 	}
 	return spent
 }
+
+// CopyInBackground has nothing to do, because the writers of a pipe end with their Group.
+func CopyInBackground(_, _ *os.File) error { return nil }

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"os"
 	"os/exec"
+	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -17,7 +21,7 @@ const killAfter = 10 * time.Second
 // ExitError says that a command ended with a status other than 0.
 type ExitError struct {
 	Status int    // as a shell reports it: 128 + n after signal n
-	Output string // the end of its standard error, or else of its standard output, if they were captured
+	Output string // the end of what it printed, if that was captured
 }
 
 func (e *ExitError) Error() string {
@@ -41,9 +45,40 @@ func (e *UnfinishedError) Error() string {
 	return text + ": " + lastBytes(e.Output, reasonBytes-len(" without completing its item"))
 }
 
+// StoppedError says that a command was told to stop before it ended.
+type StoppedError struct {
+	Cause  error
+	Output string // as in ExitError
+
+	survivors []platform.Process
+	keptOpen  bool // a process that was not found still has its output
+}
+
+func (e *StoppedError) Error() string { return e.Cause.Error() }
+func (e *StoppedError) Unwrap() error { return e.Cause }
+
+// Complete tells that nothing is known to have survived the stop.
+func (e *StoppedError) Complete() bool { return len(e.survivors) == 0 && !e.keptOpen }
+
+// Fate ends the explanation of why a command did not run to its end. It is empty unless err is a StoppedError.
+func Fate(err error) string {
+	const told = "; the command was told to stop, but "
+	switch stopped, is := errors.AsType[*StoppedError](err); {
+	case !is:
+		return ""
+	case len(stopped.survivors) > 0:
+		return fmt.Sprintf(told+"%d of its processes could not be killed; see ps -fp %d", len(stopped.survivors), stopped.survivors[0].ID)
+	case stopped.keptOpen:
+		return told + "a process that it detached still runs"
+	}
+	return "; the command was stopped"
+}
+
 // Process is a running command that leads a process group.
 type Process struct {
 	group  *platform.Group
+	tree   tree
+	census *census
 	waited func() // tells the reaper
 	// Forget tells the guard to leave the group alone from now on.
 	Forget func()
@@ -52,7 +87,11 @@ type Process struct {
 // Start starts a command under the guard. It gets no controlling terminal, so a password prompt fails
 // instead of suspending the command for ever. The caller must call Wait.
 func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
-	p := &Process{}
+	p := &Process{census: &g.census, tree: tree{mark: strconv.FormatUint(rand.Uint64(), 36)}}
+	if cmd.Env == nil {
+		cmd.Env = os.Environ()
+	}
+	cmd.Env = append(cmd.Env, markVariable+"="+p.tree.mark)
 	waited, err := g.reaper.spare(func() (pid int, err error) {
 		if p.group, err = platform.StartGroup(cmd, platform.OwnSession()); err != nil {
 			return 0, err
@@ -62,12 +101,13 @@ func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.waited, p.Forget = waited, g.watch(cmd.Process.Pid)
+	p.tree.leader = cmd.Process.Pid
+	p.waited, p.Forget = waited, g.watch(&p.tree)
 	return p, nil
 }
 
-// Wait waits for the command. If ctx ends first, Wait stops the group with SIGTERM and then SIGKILL,
-// and returns the cause of ctx however the command ended.
+// Wait waits for the command. If ctx ends first, Wait stops all its processes with SIGTERM and then SIGKILL,
+// and returns a StoppedError with the cause of ctx however the command ended.
 func (p *Process) Wait(ctx context.Context) error {
 	ended, stopped := make(chan struct{}), make(chan struct{})
 	unhook := context.AfterFunc(ctx, func() {
@@ -79,32 +119,28 @@ func (p *Process) Wait(ctx context.Context) error {
 	close(ended)
 	if !unhook() {
 		<-stopped
-		return context.Cause(ctx)
+		return &StoppedError{Cause: context.Cause(ctx), survivors: slices.DeleteFunc(p.tree.members, func(m platform.Process) bool { return !m.Runs() })}
 	}
 	if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == 128+int(syscall.SIGTERM) {
-		p.awaitGroup(time.Now().Add(killAfter)) // a service manager may have signalled every process
+		await(time.Now().Add(killAfter), p.group.Empty) // a service manager may have signalled every process
 	}
 	return err
 }
 
-// stop ends the group. ended is closed when its leader has ended.
+// stop ends the tree. ended is closed when its leader has ended.
 func (p *Process) stop(ended <-chan struct{}) {
+	p.tree.find(p.census.take()) // first, while the parents still live
 	p.group.Terminate()
+	p.tree.terminateOutsiders()
 	deadline := time.Now().Add(killAfter)
 	select {
-	case <-ended:
-		p.awaitGroup(deadline)
+	case <-ended: // A shell dies of SIGTERM at once, while the program that it started may still be saving its work.
+		await(deadline, func() bool { return p.tree.ended(p.census) && p.group.Empty() })
 	case <-time.After(killAfter):
 	}
+	p.tree.find(p.census.take())
 	p.group.Kill()
-}
-
-// awaitGroup waits until the group is empty. A shell dies of SIGTERM at once, while the program that it
-// started may still be saving its work.
-func (p *Process) awaitGroup(deadline time.Time) {
-	for pause := time.Millisecond; !p.group.Empty() && time.Now().Before(deadline); pause = min(2*pause, 100*time.Millisecond) {
-		time.Sleep(pause)
-	}
+	killTrees(p.census, &p.tree)
 }
 
 func exitError(err error) error {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -27,6 +28,7 @@ type Guard struct {
 	pipe   io.WriteCloser
 	ended  chan struct{}
 	reaper *reaper
+	census census
 }
 
 // StartGuard starts this program again as a guard. The environment tells it how to reach the board.
@@ -36,8 +38,8 @@ func StartGuard(env []string) (*Guard, error) {
 		return nil, err
 	}
 	cmd := exec.Command(self, GuardArg)
-	cmd.Args[0], cmd.Env = os.Args[0], env
-	cmd.SysProcAttr = platform.OwnSession() // it must survive a kill of our process group
+	cmd.Args[0], cmd.Env = os.Args[0], append(env, markVariable+"=") // it must survive the stop of a command that runs this worker
+	cmd.SysProcAttr = platform.OwnSession()                          // it must survive a kill of our process group
 	pipe, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -60,11 +62,11 @@ func StartGuard(env []string) (*Guard, error) {
 	return g, nil
 }
 
-// watch registers a process group until the returned function is called.
-func (g *Guard) watch(group int) (forget func()) {
+// watch registers a command until the returned function is called.
+func (g *Guard) watch(t *tree) (forget func()) {
 	// Short writes to a pipe are atomic. They fail only if somebody killed the guard, which Close reports.
-	_, _ = fmt.Fprintln(g.pipe, group)
-	return func() { _, _ = fmt.Fprintln(g.pipe, -group) }
+	_, _ = fmt.Fprintln(g.pipe, t.leader, t.mark)
+	return func() { _, _ = fmt.Fprintln(g.pipe, -t.leader) }
 }
 
 // WatchLoop registers a loop that holds items for this process.
@@ -83,14 +85,19 @@ func (g *Guard) Close() error {
 	return err
 }
 
-// RunGuard is the guard process. A line N registers process group N, and a line -N forgets it. The
-// kernel closes the input when the worker dies, and the groups that are still registered are killed.
+// RunGuard is the guard process. A line "N MARK" registers the command with the id N, and a line -N forgets it. The
+// kernel closes the input when the worker dies, and the commands that are still registered are killed.
 // It returns the registered loops, the newest first, for the caller to close.
 func RunGuard(input io.Reader) (loops []string) {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // a service manager sends these to every process
-	groups := map[int]bool{}
+	return guardCommands(input)
+}
+
+func guardCommands(input io.Reader) (loops []string) {
+	trees := map[int]*tree{}
 	for lines := bufio.NewScanner(&unhurried{input: input}); lines.Scan(); {
-		switch n, err := strconv.ParseInt(lines.Text(), 10, 32); {
+		leader, mark, _ := strings.Cut(lines.Text(), " ")
+		switch n, err := strconv.ParseInt(leader, 10, 32); {
 		case err != nil:
 			if id, isLoop := strings.CutPrefix(lines.Text(), loopPrefix); isLoop && !slices.Contains(loops, id) {
 				loops = slices.Insert(loops, 0, id)
@@ -98,14 +105,18 @@ func RunGuard(input io.Reader) (loops []string) {
 				loops = slices.DeleteFunc(loops, func(watched string) bool { return watched == id })
 			}
 		case n > 1: // kill(2) reads 0 and -1 as far more than one command
-			groups[int(n)] = true
+			trees[int(n)] = &tree{leader: int(n), mark: mark}
 		default:
-			delete(groups, int(-n))
+			delete(trees, int(-n))
 		}
 	}
-	for group := range groups {
-		platform.KillOrphanedGroup(group)
+	var processes census
+	all := processes.take() // first, while the parents still live
+	for _, t := range trees {
+		t.find(all)
+		platform.KillOrphanedGroup(t.leader)
 	}
+	killTrees(&processes, slices.Collect(maps.Values(trees))...)
 	return loops
 }
 

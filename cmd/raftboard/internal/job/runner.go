@@ -127,6 +127,9 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	err = process.Wait(ctx)
 	deadline := time.Now().Add(flushTime)
 	outOpen, errOpen := outPipe.finish(deadline, group), errPipe.finish(deadline, group)
+	if stopped, is := errors.AsType[*StoppedError](err); is {
+		stopped.keptOpen = outOpen || errOpen
+	}
 	if err == nil && (outOpen || errOpen) {
 		_, err = io.WriteString(stderr, "\nwarning: the command ended without waiting for its background processes; their later output is ignored\n")
 	}

@@ -69,6 +69,17 @@ func endedItself(ctx context.Context, held *client.Lease) bool {
 	return ended
 }
 
+// afterCompletion words how a command went wrong that had completed its item, as in "agent && tests". It returns nil if it did not.
+func afterCompletion(ending error) error {
+	if _, failed := errors.AsType[*job.ExitError](ending); failed || errors.Is(ending, client.ErrTimeLimit) {
+		return fmt.Errorf("after the completion, %w", ending)
+	}
+	if _, stopped := errors.AsType[*job.StoppedError](ending); stopped {
+		return errors.New("after the completion, the command did not run to its end")
+	}
+	return nil
+}
+
 // requireFinish settles the lease of run --require-finish after the command has exited with exit, which is nil for 0.
 func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease, exit *job.ExitError) error {
 	ended, itself := held.EndedElsewhere(ctx)
@@ -85,6 +96,9 @@ func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease
 	switch {
 	case ended.Outcome == client.AttemptDone:
 		a.console.Warn("the command completed %s", held.Key())
+		if exit != nil {
+			a.console.WarnOfLoss("%s stays done, but %v", held.Key(), afterCompletion(exit))
+		}
 		return nil
 	case exit != nil:
 		return &exitcode.Silent{Status: exit.Status}

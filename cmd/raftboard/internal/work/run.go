@@ -41,8 +41,8 @@ there is nothing to claim. So --claim works as a lock only once: to take turns a
 "raftboard claim KEY --wait 5m" and "raftboard release".
 
 If run is interrupted or killed, it stops CMD and releases the item. If the item is cancelled, the
-time limit is over, the lease is lost or the token is revoked, run sends SIGTERM to CMD's process
-group, SIGKILL 10s later, and exits with 4.
+time limit is over, the lease is lost or the token is revoked, run sends SIGTERM to CMD and all that
+it has started, SIGKILL 10s later, and exits with 4.
 
 Unlike work, run neither puts the item on stdin nor stores stdout. CMD reads its item with
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
@@ -147,6 +147,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	case errors.Is(err, client.ErrLost):
 		return a.finish(f, lease, err)
 	case errors.Is(err, context.Canceled):
+		if stopped, is := errors.AsType[*job.StoppedError](err); is && !stopped.Complete() {
+			a.console.WarnOfLoss("warning: run was interrupted%s", job.Fate(err))
+		}
 		if err := a.finish(f, lease, client.ErrStopWork); err != nil {
 			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
 		}
@@ -161,21 +164,25 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 }
 
-// leaseLost explains why a command was stopped.
-func (a *app) leaseLost(lease *client.Lease) error {
+// leaseLost explains the loss, and ends with the fate of the command.
+func (a *app) leaseLost(lease *client.Lease, fate string) error {
 	e := lease.Ended()
 	why := exitcode.EnumWord(e.Cause.String(), "ENDED_BY_")
 	if e.Refused != nil {
 		why = e.Refused.Message
 	}
 	return &exitcode.Error{Status: exitcode.State,
-		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s", lease.Key(), lease.Generation(), why) + cli.CommandStopped,
+		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s", lease.Key(), lease.Generation(), why) + fate,
 		Hint: a.console.Hint("{claims $key}", lease.Key())}
 }
 
 // finish ends the lease with the child's result or its failure, and says what became of the item.
 func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	done, step := client.Done{ResultsKey: f.resultsKey}, nextstep.AfterLargeResult(a.g.Board, lease.Key())
+	fate := job.Fate(failure)
+	if errors.Is(failure, client.ErrTimeLimit) {
+		failure = overdue(f.timeLimit, failure)
+	}
 	var unread error
 	if failure == nil && f.result != "" {
 		v := cli.ValueFlags{File: f.result, Text: f.text, Field: "result"}
@@ -192,11 +199,11 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, failure, pause)
-	if overruled := a.overruled(ctx, f, lease, outcome, errors.Is(failure, client.ErrLost)); overruled != nil {
+	if overruled := a.overruled(ctx, f, lease, outcome, fate); overruled != nil {
 		return overruled
 	}
 	if r == nil && err == nil {
-		if err = a.leaseLost(lease); outcome != client.AttemptLost && endedItself(ctx, lease) {
+		if err = a.leaseLost(lease, fate); outcome != client.AttemptLost && endedItself(ctx, lease) {
 			err = &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("the command ended the lease of %s itself (%s)", lease.Key(), outcome),
 				Hint: "with --require-finish, run exits with 0 if the command completes its item"}
 		}
@@ -213,7 +220,7 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 }
 
 // overruled explains an attempt whose command's exit status did not count. For any other it returns nil.
-func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, outcome client.AttemptOutcome, stopped bool) error {
+func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, outcome client.AttemptOutcome, fate string) error {
 	key, text := lease.Key(), ""
 	switch {
 	case outcome == client.AttemptCancelled:
@@ -226,7 +233,7 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 		text = "the command postponed " + key + ", which used no attempt"
 	case lease.Ended().Cause != boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		return nil
-	case outcome == client.AttemptDone && !stopped: // the completion was on its way when the time ran out
+	case outcome == client.AttemptDone && fate == "": // the completion was on its way when the time ran out
 		return nil
 	case outcome == client.AttemptDone, outcome == client.AttemptGivenBack: // the command had ended the attempt itself
 		text = fmt.Sprintf("%s was %s when its time limit of %v ended", key, outcome, f.timeLimit)
@@ -235,10 +242,7 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 	default:
 		text = fmt.Sprintf("%s exceeded its time limit of %v, so this attempt failed", key, f.timeLimit)
 	}
-	if stopped {
-		text += cli.CommandStopped
-	}
-	return &exitcode.Error{Status: exitcode.State, Msg: text, Hint: a.console.Hint("{why $key}", key)}
+	return &exitcode.Error{Status: exitcode.State, Msg: text + fate, Hint: a.console.Hint("{why $key}", key)}
 }
 
 func tooLarge(err error) bool {

@@ -30,7 +30,7 @@ const logEvery = 10 * time.Second
 type workDisplay struct {
 	a          *app
 	untilEmpty bool
-	stopped    sync.Map // the keys whose commands were stopped for a cancel or a time limit, until their attempts are shown
+	endings    sync.Map // the errors of commands by attemptID, until their attempts are shown
 
 	mu        sync.Mutex
 	latest    client.WorkProgress
@@ -71,19 +71,30 @@ func (d *workDisplay) draw(lines, status string) {
 	_, _ = io.WriteString(d.a.console.Stderr, lines+status) // the work goes on without a reader
 }
 
+// attemptID has the number, because an item's next attempt can begin while the command of the last is being stopped.
+type attemptID struct {
+	key    string
+	number uint32
+}
+
 func (d *workDisplay) attempt(at client.Attempt) {
-	_, stopped := d.stopped.LoadAndDelete(at.Key)
-	if at.Outcome == client.AttemptDone && !d.a.g.Verbose {
-		return
+	stored, _ := d.endings.LoadAndDelete(attemptID{at.Key, at.Number})
+	ending, _ := stored.(error)
+	if at.Outcome == client.AttemptDone {
+		if at.Err = afterCompletion(ending); at.Err == nil && !d.a.g.Verbose {
+			return
+		}
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
 	if at.Err != nil {
 		text += ": " + cli.Plain(at.Err.Error())
 	}
-	if stopped {
-		text += cli.CommandStopped
+	// The summary shows neither a failure after a completion nor a process that runs on.
+	if stopped, is := errors.AsType[*job.StoppedError](ending); is && !stopped.Complete() || at.Outcome == client.AttemptDone && at.Err != nil {
+		d.sayLost(text + job.Fate(ending))
+	} else {
+		d.say(text + job.Fate(ending))
 	}
-	d.say(text)
 }
 
 // trouble warns of what the worker survives. In an outage every slot reports the same each second.

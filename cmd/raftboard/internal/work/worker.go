@@ -264,15 +264,28 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, erro
 
 // explain words what a command's error means for an item.
 func (w *workRun) explain(lease *client.Lease, err error) error {
+	if err == nil {
+		return nil
+	}
+	w.display.endings.Store(attemptID{lease.Key(), lease.Attempt()}, err)
 	switch {
-	case errors.Is(err, client.ErrItemCancelled), errors.Is(err, client.ErrTimeLimit):
-		w.display.stopped.Store(lease.Key(), true)
+	case errors.Is(err, client.ErrTimeLimit):
+		return overdue(w.timeLimit, err)
+	case errors.Is(err, client.ErrItemCancelled):
 	case errors.Is(err, client.ErrLost):
-		return w.leaseLost(lease)
+		return w.leaseLost(lease, "")
 	case errors.Is(err, job.ErrTooLarge):
 		return client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
 	}
 	return err
+}
+
+// overdue is the reason of an attempt whose command was stopped at a time limit. It has the command's last words, for a board that keeps no logs.
+func overdue(limit time.Duration, ending error) error {
+	if stopped, is := errors.AsType[*job.StoppedError](ending); is && stopped.Output != "" && limit > 0 {
+		return fmt.Errorf("%w of %v: %s", client.ErrTimeLimit, limit, stopped.Output)
+	}
+	return ending
 }
 
 // watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends

@@ -1,0 +1,133 @@
+package job
+
+import (
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"raftboard/internal/platform"
+)
+
+// markVariable has a new value for each command. It is all that links a daemon to the command that started it.
+const markVariable = "RAFTBOARD_JOB"
+
+// tree finds the processes of one command: those with its mark, and those without any mark whose parent or session is
+// the command's. A process with another mark has a worker and a guard of its own, or was meant to stay.
+type tree struct {
+	leader  int // also the id of its session and of its process group
+	mark    string
+	members []platform.Process // as last found; they stay members when their parents die
+}
+
+// find brings the members up to date.
+func (t *tree) find(all []markedProcess) {
+	known := map[int]uint64{}
+	for _, p := range t.members {
+		known[p.ID] = p.Began
+	}
+	var next []platform.Process
+	below := map[int][]platform.Process{}
+	for _, p := range all {
+		began, wasMember := known[p.ID]
+		switch {
+		case p.marked && p.mark != t.mark:
+		case p.marked, p.Session == t.leader, wasMember && began == p.Began:
+			next = append(next, p.Process)
+		default:
+			below[p.Parent] = append(below[p.Parent], p.Process)
+			below[p.Session] = append(below[p.Session], p.Process)
+		}
+	}
+	t.members = nil
+	for seen := map[int]bool{}; len(next) > 0; next = next[1:] {
+		if p := next[0]; !seen[p.ID] {
+			seen[p.ID], t.members, next = true, append(t.members, p), append(next, below[p.ID]...)
+		}
+	}
+}
+
+// ended tells that no process is left. It saves the search for as long as a known one runs.
+func (t *tree) ended(c *census) bool {
+	if !slices.ContainsFunc(t.members, platform.Process.Runs) {
+		t.find(c.take())
+	}
+	return len(t.members) == 0
+}
+
+// terminateOutsiders sends SIGTERM to the members that the group's signal misses. To many programs, a second one means "at once".
+func (t *tree) terminateOutsiders() {
+	for _, p := range t.members {
+		if p.Group != t.leader {
+			send(p, syscall.SIGTERM)
+		}
+	}
+}
+
+func send(to platform.Process, s syscall.Signal) {
+	if handle, err := os.FindProcess(to.ID); err == nil {
+		if to.Runs() { // the id may have gone to another process since the census
+			_ = handle.Signal(s) // the next census shows whom it did not reach
+		}
+		_ = handle.Release()
+	}
+}
+
+// dyingTime is how long a process may outlast SIGKILL before it counts as a survivor.
+const dyingTime = 5 * time.Second
+
+// killTrees kills until it finds nothing, because a process can fork between a census and its signal. The members
+// that remain belong to another user, or hang in the kernel.
+func killTrees(c *census, trees ...*tree) {
+	await(time.Now().Add(dyingTime), func() bool {
+		all, none := c.take(), true
+		for _, t := range trees {
+			t.find(all)
+			for _, p := range t.members {
+				send(p, syscall.SIGKILL)
+				none = false
+			}
+		}
+		return none
+	})
+}
+
+// await polls, because only a parent is told of a process's end.
+func await(deadline time.Time, done func() bool) {
+	for pause := time.Millisecond; !done() && time.Now().Before(deadline); pause = min(2*pause, 100*time.Millisecond) {
+		time.Sleep(pause)
+	}
+}
+
+type markedProcess struct {
+	platform.Process
+	mark   string
+	marked bool
+}
+
+// census lists the processes that are no older than this one. Commands that are stopped together share a list.
+type census struct {
+	mu    sync.Mutex
+	began time.Time
+	all   []markedProcess
+}
+
+// take returns a list that was begun after the call.
+func (c *census) take() []markedProcess {
+	asked := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.began.After(asked) {
+		return c.all
+	}
+	c.began, c.all = time.Now(), nil
+	self, _ := platform.FindProcess(os.Getpid())
+	for _, p := range platform.Processes() {
+		if p.Began >= self.Began {
+			mark, marked := p.Variable(markVariable)
+			c.all = append(c.all, markedProcess{p, mark, marked})
+		}
+	}
+	return c.all
+}

@@ -1,0 +1,49 @@
+package platform
+
+import (
+	"bytes"
+	"os"
+	"strconv"
+	"strings"
+)
+
+// Processes lists the processes, as far as the system shows them.
+func Processes() (all []Process) {
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return nil // the ids of another PID namespace would name the wrong processes
+	}
+	entries, _ := os.ReadDir("/proc") // the link above shows that it is there
+	for _, entry := range entries {
+		if id, err := strconv.Atoi(entry.Name()); err == nil {
+			if p, found := FindProcess(id); found {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
+// FindProcess describes one process.
+func FindProcess(id int) (_ Process, found bool) {
+	const state, parent, group, session, threads, began = 0, 1, 2, 3, 17, 19
+	fields := statOf(strconv.Itoa(id))
+	if len(fields) <= began || fields[state] == "Z" && fields[threads] == "1" { // other threads can outlive the first
+		return Process{}, false
+	}
+	number := func(field int) uint64 {
+		n, _ := strconv.ParseUint(fields[field], 10, 64) // a process that is being removed has -1, and gets 0
+		return n
+	}
+	return Process{ID: id, Parent: int(number(parent)), Group: int(number(group)), Session: int(number(session)), Began: number(began)}, true
+}
+
+// statOf returns the fields after a process's name, which may contain anything. A process that is gone has none.
+func statOf(id string) []string {
+	stat, _ := os.ReadFile("/proc/" + id + "/stat")
+	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+}
+
+func environmentOf(id int) []byte {
+	entries, _ := os.ReadFile("/proc/" + strconv.Itoa(id) + "/environ")
+	return entries
+}
