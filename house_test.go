@@ -114,6 +114,7 @@ func mayImport() map[string][]string {
 		"cmd":              {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
 		"jepsen":           {"fsm", "node", "transport", "client", "jepsen"},
 		"internal/planted": {}, // it knows no room of the product
+		"internal/logtail": {"fsm/pb"},
 		"internal/hint":    {"fsm/pb"},
 		"deploy":           {},
 		"internal/profile": {"transport/certs"},
@@ -139,6 +140,7 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport": serverParts("member", "wire", "auth", "service", "watch"),
 		"transport/internal/grpcapi":  serverParts("member", "wire", "auth", "query", "service", "watch", "peer"),
 
+		"fsm/internal/attempts":        {"fsm/pb", "fsm/state", "internal/logtail"},
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board"},
 		"internal/gateway/gatewaytest": {"client", "transport"},
 
@@ -203,7 +205,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fence", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

@@ -50,6 +50,8 @@ func anyValue(t *rapid.T, d protoreflect.FieldDescriptor, v protoreflect.Value, 
 		return v
 	case protoreflect.EnumKind:
 		return protoreflect.ValueOfEnum(protoreflect.EnumNumber(rapid.SampledFrom([]int32{0, 1, 2, 3, 4, 5, 6, 99}).Draw(t, name)))
+	case protoreflect.DoubleKind:
+		return protoreflect.ValueOfFloat64(rapid.Float64().Draw(t, string(d.Name())))
 	case protoreflect.BoolKind:
 		return protoreflect.ValueOfBool(rapid.Bool().Draw(t, name))
 	case protoreflect.BytesKind:

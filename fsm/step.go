@@ -59,6 +59,7 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
 	r := m.run(stamp, c)
 	m.serveLocks()
+	m.state.TrimLogs()
 	return m.deliver(c, r), nil
 }
 
@@ -75,6 +76,9 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 		return m.onCluster(c)
 	}
 	r := m.onBoard(c)
+	if c.WithReport != nil {
+		m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: c.WithReport}})
+	}
 	m.introduce(c, r)
 	return r
 }

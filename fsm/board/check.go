@@ -87,6 +87,14 @@ func checkOpen(o *boardpb.LoopOpen) *boardpb.Result {
 	if o.TtlMs < 0 || o.TtlMs > state.MaxLoopTTLMs {
 		return bad("ttl_ms", "%d ms; 1 to %d, 0 is the default", o.TtlMs, state.MaxLoopTTLMs)
 	}
+	if pattern := o.Process.GetPattern(); pattern != "" { // in the words of the claim that would follow
+		if _, why := state.ParsePattern(pattern); why != "" {
+			return bad("pattern", "pattern %+q: %s", clip(pattern), why)
+		}
+	}
+	if why := state.CheckProcess(o.Process); why != "" {
+		return bad("process", "%s", why)
+	}
 	return firstBad(checkText("nonce", o.Nonce, state.MaxNonce), checkText("label", o.Label, state.MaxOpaque),
 		checkText("parent_loop", o.ParentLoop, state.MaxOpaque))
 }

@@ -52,7 +52,7 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 	if first != nil && !unserved {
 		// A waiting claim of several keys may just have taken the head of the queue.
 		if l := x.Lease(first.Key); l.GetQueuePos() > 0 {
-			return grant(x, x.Space(l.Key), l.Key, l, o.Next.DurationMs)
+			return grantOrPassOver(x, o.Next, l.Key, p, nil)
 		}
 	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: o.Next.Pattern}

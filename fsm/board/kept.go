@@ -307,7 +307,7 @@ func markTold(x *state.Txn, l *boardpb.Loop, seq uint64) {
 // Keeps tells whether an answer is remembered: those that say that the command never ran
 // are not, nor those of a keepalive, which may run again.
 func Keeps(c *boardpb.Command, r *boardpb.Result) bool {
-	if c.GetLoopKeepalive() != nil || r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field == FieldHook && !c.Hooked.GetLast() {
+	if c.GetLoopKeepalive() != nil || c.GetReport() != nil || r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field == FieldHook && !c.Hooked.GetLast() {
 		return false
 	}
 	switch r.Code {

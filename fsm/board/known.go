@@ -18,7 +18,7 @@ func allKnown(c *boardpb.Command) bool {
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}
-	return ok && known(c) && known(c.Actor) && known(c.Hooked)
+	return ok && known(c) && known(c.Actor) && known(c.Hooked) && c.WithReport == nil
 }
 
 func stepsKnown(steps []*boardpb.WorkStep) bool {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -17,7 +18,8 @@ const (
 // constant: the operations on loops.
 var (
 	loopOpenOp = newOp(operation[*boardpb.LoopOpen]{role: writers, flags: recallsAll, check: checkOpen, reach: noKeys[*boardpb.LoopOpen], apply: LoopOpen,
-		loops: func(o *boardpb.LoopOpen) []string { return []string{o.ParentLoop} },
+		usesLevel4: func(o *boardpb.LoopOpen) bool { return o.GetProcess() != nil },
+		loops:      func(o *boardpb.LoopOpen) []string { return []string{o.ParentLoop} },
 		recall: func(x *state.Txn, _ *boardpb.Kept, r *boardpb.Result) {
 			r.Loop, r.TtlMs, r.Key = r.Key, x.Loop(r.Key).GetTtlMs(), ""
 		}})
@@ -67,7 +69,7 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 	l := &boardpb.Loop{
 		Id: newLoopID(x), Principal: principal, Nonce: o.Nonce, Parent: o.ParentLoop, Label: o.Label,
 		TtlMs: ttl, OpenedTMs: x.T(), OpenedWallMs: x.Wall(), LastTMs: x.T(), CheckTMs: x.T() + ttl,
-		Floor: 1, State: active,
+		Floor: 1, State: active, Process: o.Process,
 	}
 	x.PutLoop(l)
 	markPresent(x, principal)
@@ -202,6 +204,7 @@ func LoopClose(x *state.Txn, o *boardpb.LoopClose) *boardpb.Result {
 func endLoop(x *state.Txn, l *boardpb.Loop, why string) {
 	endWaits(x, l.Id, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED, Loop: l.Id})
 	x.PutLoop(endedLoop(x, l, why))
+	attempts.LoopEnded(x, l)
 	kind := boardpb.Kind_KIND_LOOP_END
 	if why == "closed" {
 		kind = boardpb.Kind_KIND_LOOP_CLOSE

@@ -16,10 +16,12 @@ var (
 	boardCreateOp = boardOp(operation[*boardpb.BoardCreate]{flags: recallsAll, recall: recallNewBoard, manage: BoardCreate,
 		usesLevel2: func(o *boardpb.BoardCreate) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardCreate) bool { return exceedsOldCap(o.GetSettings()) },
+		usesLevel4: func(o *boardpb.BoardCreate) bool { return setsLogs(o.GetSettings()) },
 		check:      func(o *boardpb.BoardCreate) *boardpb.Result { return checkSettings(o.Settings, false) }})
 	boardSetOp = boardOp(operation[*boardpb.BoardSet]{flags: recallsAll, manage: BoardSet, build: buildIndexes,
 		usesLevel2: func(o *boardpb.BoardSet) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardSet) bool { return exceedsOldCap(o.GetSettings()) },
+		usesLevel4: func(o *boardpb.BoardSet) bool { return setsLogs(o.GetSettings()) },
 		check:      func(o *boardpb.BoardSet) *boardpb.Result { return checkSettings(o.Settings, true) },
 		jobName:    func(o *boardpb.BoardSet) string { return "the change of the namespaces of board " + o.Name },
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
@@ -50,6 +52,8 @@ func boardOp[O interface {
 	op.check = checkFirst(func(o O) *boardpb.Result { return checkNamed("name", o.GetName()) }, op.check)
 	return newOp(op)
 }
+
+func setsLogs(s *boardpb.BoardSettings) bool { return s != nil && s.KeepLogs != nil }
 
 func setsRetention(s *boardpb.BoardSettings) bool {
 	return slices.ContainsFunc(s.GetNamespaces(), func(ns *boardpb.Namespace) bool {
@@ -88,6 +92,7 @@ func withDefaults(s *state.State, given *boardpb.BoardSettings) *boardpb.BoardSe
 	}
 	settings.MaxValueBytes = cmp.Or(settings.MaxValueBytes, defaults.MaxValueBytes)
 	settings.MaxBoardBytes = cmp.Or(settings.MaxBoardBytes, defaults.MaxBoardBytes)
+	settings.KeepLogs = cmp.Or(settings.KeepLogs, defaults.KeepLogs)
 	return settings
 }
 
@@ -158,6 +163,7 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 		settings.Namespaces = x.Settings().Namespaces
 	}
 	resetToDefaults(s, settings, x.Settings())
+	settings.KeepLogs = cmp.Or(settings.KeepLogs, x.Settings().KeepLogs) // older clients do not know it
 	schema, bad := state.CompileSchema(settings.Namespaces)
 	if bad != nil {
 		return bad

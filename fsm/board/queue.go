@@ -24,7 +24,7 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 		return scanNext(x, o, p, spaces)
 	}
 	if key := x.FirstClaimable(p, spaces, Caller(x), o.After); key != "" {
-		return grant(x, x.Space(key), key, x.Lease(key), o.DurationMs)
+		return grantOrPassOver(x, o, key, p, spaces)
 	}
 	return nothing(x, p, spaces, 0)
 }

@@ -154,6 +154,7 @@ func endAll(x *state.Txn) {
 	for _, id := range loops {
 		x.PutLoop(endedLoop(x, x.Loop(id), "restored"))
 	}
+	x.FailureStreaks(func(s *boardpb.FailureStreak) { x.PutFailureStreak(&boardpb.FailureStreak{Worker: s.Worker}) })
 	markAllGone(x)
 	CountIdle(x)
 }

@@ -106,7 +106,7 @@ func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
 		switch {
 		case r != nil:
 		case w.Next != nil:
-			r = grant(x, x.Space(key), key, x.Lease(key), w.Next.DurationMs)
+			r = grantOrPassOver(x, w.Next, key, state.Pattern{}, nil)
 		case len(w.Claim.Keys) > 1 && x.AtLevel(state.Level3):
 			r = claimAllOrNone(x, w.Claim)
 		default:

@@ -27,6 +27,8 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	switch r.Message, r.Hint = explainQueue(r); {
 	case r.Field == boardpb.FieldAnswerFull:
 		r.Message, r.Hint = explainAnswerFull()
+	case isPassedOver(r):
+		explainPassedOver(r)
 	case r.Field == boardpb.FieldRunsAlone:
 		first := boardpb.RunsAlone(r.Key) // a repeated answer has lost its text
 		r.Message, r.Hint = first.Message, first.Hint

@@ -73,6 +73,11 @@ func WorkersOf(b *state.Board, pattern string, windowMs int64, limit uint32, now
 		}
 		return true
 	})
+	b.Workers(func(l *boardpb.Loop) { // one that backs off neither holds nor waits
+		if items.isServedBy(l) {
+			all.get(l.Principal).seenInLoop(b, l.Id)
+		}
+	})
 	window.walk(b, func(ev *boardpb.Event) bool {
 		if ev.Surface == boardpb.Surface_SURFACE_LEASE && items.pattern.Match(ev.Key) {
 			all.count(ev)

@@ -66,6 +66,7 @@ type board struct {
 	active   btree.Set[string] // principal NUL loop, of those that are not silent either
 
 	loopsByName links // see placeAmongLoops
+	workers     links // their active loops
 
 	endedLoops   btree.Set[string] // check time, loop: the order in which they give way
 	queues       []readyQueue      // by namespace
@@ -74,6 +75,8 @@ type board struct {
 	rules        patternMap[*ruleIndex]
 	triggers     triggerIndex
 	firingBytes  int // what the firings count against the memory budget
+	countsBytes  int // and the counts of items
+	logs         logIndex
 	after        afterIndex
 	neededBy     links
 	onceNeededBy links // the same for dependents that are done or cancelled

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"math"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -46,6 +47,8 @@ func (e *encoder) value(d protoreflect.FieldDescriptor, v protoreflect.Value) {
 		e.i64(v.Int())
 	case protoreflect.Uint64Kind, protoreflect.Uint32Kind:
 		e.u64(v.Uint())
+	case protoreflect.DoubleKind:
+		e.u64(math.Float64bits(v.Float()))
 	case protoreflect.StringKind:
 		e.str(v.String())
 	case protoreflect.BytesKind:

@@ -213,6 +213,7 @@ func (x *Txn) commitLoops(at uint64) {
 func (s *State) followLoop(b *board, old, l *boardpb.Loop) {
 	b.followLoopName(old, l)
 	if old.GetState() != l.GetState() {
+		b.followWorker(old, l)
 		if old.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE {
 			b.active.Delete(old.Principal + "\x00" + old.Id)
 		}

@@ -312,6 +312,16 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 			e.u64(u.Rev)
 		}
 	}
+	if p := v.Process; p != nil {
+		e.u64(21)
+		e.str(p.Host)
+		e.u64(uint64(p.Pid))
+		e.flag(p.Slot != nil)
+		e.u64(uint64(p.GetSlot()))
+		e.str(p.WorkerId)
+		e.str(p.Pattern)
+		e.flag(p.BacksOffAlone)
+	}
 	return e.sum()
 }
 

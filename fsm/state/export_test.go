@@ -45,6 +45,8 @@ func (s *State) Derived() []string {
 		b.neededBy.pairs.Scan(func(pair string) bool { put("dependent %q", pair); return true })
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.loopsByName.pairs.Scan(func(pair string) bool { put("loop by name %q", pair); return true })
+		b.workers.pairs.Scan(func(pair string) bool { put("worker %q", pair); return true })
+		put("logs of %d bytes, %d in the share: %q", b.logs.memory, s.logging[name], b.logs.byAge.Keys())
 		b.holdings.Scan(func(h holding) bool { put("holding %v", h); return true })
 		put("memory %d, of which %d are exempt", b.memory, b.exempt)
 		b.old.Scan(func(r replaced) bool { put("replaced %d %d %s", r.by, r.version, *r.key); return true })

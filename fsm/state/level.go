@@ -68,7 +68,7 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel4Field lists those that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
-	return isAddedField(d, firstLevel4Field) || d.Name() == "under_item" // its number is below those of the operations
+	return isAddedField(d, firstLevel4Field) || d.Name() == "under_item" || d.Name() == "with_report" // their numbers are below those of the operations
 }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
@@ -119,6 +119,10 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"MarkRead":       3,
 	"Selection":      7,
 	"Entry":          21,
+	"Loop":           20,
+	"LoopOpen":       5,
+	"BoardSettings":  22,
+	"RetryItems":     3,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

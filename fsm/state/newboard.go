@@ -8,11 +8,13 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// constant: what a new board gets from feature level 3 on. Boards that keep these settings share them.
+// constant: what a new board gets at the newest feature level. Boards that keep these settings share them.
 var newBoardSettings, newBoardSchema = compileNewBoard()
 
+var level3BoardSettings = NewBoardSettings(Level3) // constant: they have the same schema
+
 func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
-	settings := NewBoardSettings(Level3)
+	settings := NewBoardSettings(Level4)
 	schema, bad := CompileSchema(settings.Namespaces)
 	if bad != nil {
 		panic("state: the table of new boards does not compile: " + bad.Message)
@@ -31,6 +33,9 @@ func NewBoardSettings(level uint32) *boardpb.BoardSettings {
 		return settings
 	}
 	settings.MaxValueBytes, settings.MaxBoardBytes = boardpb.NewBoardValueBytes, boardpb.WholeBudget
+	if level >= Level4 {
+		settings.KeepLogs = new(true)
+	}
 	for _, flat := range settings.Namespaces {
 		if strings.HasSuffix(flat.Pattern, "/*") {
 			nested := proto.CloneOf(flat)
@@ -49,6 +54,9 @@ func (v *View) unwrittenDefault(cluster *published) (*boardpb.BoardSettings, *Sc
 	counts := make([]*boardpb.NamespaceCounts, len(newBoardSchema.spaces))
 	for i, space := range newBoardSchema.spaces {
 		counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
+	}
+	if v.cluster.Level < Level4 {
+		return level3BoardSettings, newBoardSchema, counts
 	}
 	return newBoardSettings, newBoardSchema, counts
 }

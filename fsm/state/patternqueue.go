@@ -37,7 +37,7 @@ type patternQueues struct {
 // also returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
 func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardpb.NamespaceCounts) {
 	q := x.b.patternQueue(p)
-	return q.ready.first(x, "", after).key, &q.counts
+	return q.ready.first(x, "", after, nil).key, &q.counts
 }
 
 func (b *board) patternQueue(p Pattern) *patternQueue {

@@ -90,10 +90,18 @@ func (q *readyQueue) remove(in sectionName, item queued) {
 	}
 }
 
-// first is the most urgent item behind a position.
-func (s *section) first(after uint64) (item queued) {
+// maxSkipped is how many items of one priority and section a claim may pass over.
+const maxSkipped = 64
+
+// first is the most urgent item behind a position. It passes over those that skip names, which may be nil.
+func (s *section) first(after uint64, skip func(key string) bool) (item queued) {
 	for i := 0; i < len(s.byPriority) && item.pos == 0; i++ {
+		skipped := 0
 		s.byPriority[i].Ascend(inLine{pos: after + 1}, func(next inLine) bool {
+			if skip != nil && skip(next.key) {
+				skipped++
+				return skipped < maxSkipped
+			}
 			item = queued{uint32(i), next.pos, next.key}
 			return false
 		})
@@ -118,14 +126,14 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 }
 
 // first is the most urgent item behind a position that a principal may claim now.
-func (q *readyQueue) first(x *Txn, principal string, after uint64) queued {
-	first := q.plain.first(after)
+func (q *readyQueue) first(x *Txn, principal string, after uint64, skip func(key string) bool) queued {
+	first := q.plain.first(after, skip)
 	q.sectionsFor(principal, func(s *section) {
 		x.s.meter.spend(1)
 		if x.holdOf(s.rules, 1, 1).Why != "" {
 			return
 		}
-		if item := s.first(after); item.before(first) {
+		if item := s.first(after, skip); item.before(first) {
 			first = item
 		}
 	})
@@ -184,7 +192,7 @@ func (s *section) matching(p Pattern) (items []queued) {
 // NextQueued is the first ready item of a namespace behind a position; 0 is none. It serves feature level 1,
 // which has neither assignees nor rules. What this Txn staged does not show.
 func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
-	item := x.b.queues[s.Number].plain.first(after)
+	item := x.b.queues[s.Number].plain.first(after, nil)
 	return item.pos, item.key
 }
 
@@ -212,9 +220,14 @@ func (x *Txn) queuesOf(p Pattern, spaces []*Space, each func(*readyQueue)) {
 // FirstClaimable is the key of the most urgent item of a pattern, behind a position, that a principal may claim
 // now, or "". The items that this Txn staged do not show, but its grants count against the rules.
 func (x *Txn) FirstClaimable(p Pattern, spaces []*Space, principal string, after uint64) string {
+	return x.FirstClaimableExcept(p, spaces, principal, after, nil)
+}
+
+// FirstClaimableExcept is FirstClaimable without the items that skip names. It gives up after a few dozen of them.
+func (x *Txn) FirstClaimableExcept(p Pattern, spaces []*Space, principal string, after uint64, skip func(key string) bool) string {
 	var first queued
 	x.queuesOf(p, spaces, func(q *readyQueue) {
-		if item := q.first(x, principal, after); item.before(first) {
+		if item := q.first(x, principal, after, skip); item.before(first) {
 			first = item
 		}
 	})

@@ -18,6 +18,8 @@ func (b *board) recount() {
 	b.indexRules()
 	b.indexTriggers()
 	b.countFirings()
+	b.indexLogs()
+	b.priceCounts()
 	b.expiring, b.statuses = nil, statusIndex{}
 	if len(b.schema.retaining) > 0 {
 		b.expiring = make([]expiringItems, len(b.schema.spaces))

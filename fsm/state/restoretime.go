@@ -37,6 +37,9 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Lease: // earlier states too, since a fork can go back to them
 		v.Lease.FreeTMs = c.deadline(v.Lease.FreeTMs, MaxDelayMs)
+	case *boardpb.SnapshotRecord_AttemptLog:
+		v.AttemptLog = proto.CloneOf(v.AttemptLog)
+		v.AttemptLog.RetryTMs = c.deadline(v.AttemptLog.RetryTMs, MaxDelayMs)
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)
 	case *boardpb.SnapshotRecord_QueueRule:

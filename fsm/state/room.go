@@ -80,6 +80,7 @@ func (x *Txn) forget(key string, rev uint64) {
 	if l := x.Lease(key); l != nil {
 		x.head.generationFloor = max(x.head.generationFloor, l.Generation)
 		x.head.liveBytes -= leaseOverhead + x.pastBytes(key)
+		x.forgetAttempts(l, nil)
 		leaseTable.put(x, key, nil, true)
 	}
 	if x.Conflicts(key) != nil {

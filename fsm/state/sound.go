@@ -28,7 +28,7 @@ func (b *board) sound() error {
 	loopTable.on(b).scan(func(id string, r *Record[*boardpb.Loop]) bool {
 		l := r.newest()
 		return s.must(l.Id == id && id != "" && l.Principal != "" && l.State > 0 && l.State <= boardpb.LoopState_LOOP_STATE_ENDED &&
-			l.Floor > 0 && l.Floor < most && within(l.CheckTMs, l.LastTMs, l.RenewedTMs, l.TtlMs), "loop %q is incomplete", id)
+			l.Floor > 0 && l.Floor < most && CheckProcess(l.Process) == "" && within(l.CheckTMs, l.LastTMs, l.RenewedTMs, l.TtlMs), "loop %q is incomplete", id)
 	})
 	if s.err == nil {
 		b.miscountedNeeds(func(l *boardpb.Lease, _, _ uint32) { s.must(false, "the prerequisites of %q do not add up", l.Key) })
@@ -45,6 +45,8 @@ func (b *board) sound() error {
 	s.followUps()
 	s.rules()
 	s.triggers()
+	s.logs()
+	s.counts()
 	s.files()
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
 		rev, sub := uint64(0), uint32(0)

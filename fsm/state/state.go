@@ -29,6 +29,8 @@ type State struct {
 	budget        budget.Entry
 	unsettled     map[string]bool // the boards that have follow-ups
 	owing         map[string]bool // the boards whose triggers have items to post
+	logging       map[string]int  // what the logs of each board take of their share
+	logMemory     int             // the sum of that
 	preparation   *preparation    // of the job
 	forkSource    *published      // what the job forks
 	isScratch     bool
@@ -74,6 +76,7 @@ func newState(g *garbage, m *meter) *State {
 		delays:      newSchedule(),
 		usedUpRates: newSchedule(),
 		unsettled:   map[string]bool{},
+		logging:     map[string]int{},
 		owing:       map[string]bool{},
 		touched:     map[string]*board{},
 		shown:       btree.NewMap[string, *published](8),
@@ -194,8 +197,10 @@ func (s *State) Compile(settings *boardpb.BoardSettings) (*boardpb.BoardSettings
 	if proto.Equal(settings, usual.settings) && !planted.Bug("M18") { // which notes something of each table
 		return usual.settings, usual.schema, nil
 	}
-	if proto.Equal(settings, newBoardSettings) && !planted.Bug("M18") {
-		return newBoardSettings, newBoardSchema, nil
+	for _, shared := range [...]*boardpb.BoardSettings{newBoardSettings, level3BoardSettings} {
+		if proto.Equal(settings, shared) && !planted.Bug("M18") {
+			return shared, newBoardSchema, nil
+		}
 	}
 	schema, bad := CompileSchema(settings.GetNamespaces())
 	return settings, schema, bad
@@ -228,6 +233,7 @@ func (s *State) DropBoard(name string) {
 	delete(s.touched, name)
 	delete(s.unsettled, name)
 	delete(s.owing, name)
+	s.noteLogs(name, 0)
 	s.shown.Delete(name)
 }
 
@@ -236,6 +242,7 @@ func (s *State) touch(b *board) {
 	s.followRetention(b)
 	s.noteFollowUps(b)
 	s.noteOwedItems(b)
+	s.noteLogs(b.name, b.logs.memory-b.closedLogMemory())
 	s.reprice(b)
 	if !b.isStale {
 		b.isStale = true

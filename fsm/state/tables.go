@@ -39,4 +39,7 @@ var tables, tableByArm = listTables(
 	plain(steeredTable, "steered", (*boardpb.Steered).GetId, (*encoder).steered, descriptor{}),
 	plain(triggerTable, "trigger", (*boardpb.Trigger).GetName, (*encoder).trigger, descriptor{commit: (*Txn).commitTriggers, fork: (*forking).triggers}),
 	plain(firingTable, "firing", keyOfFiring, (*encoder).firing, descriptor{commit: (*Txn).commitFirings, fork: (*forking).firings}),
+	plain(logTable, "attempt_log", idOfLog, (*encoder).attemptLog, descriptor{commit: (*Txn).commitLogs}),
+	plain(countsTable, "item_counts", (*boardpb.ItemCounts).GetKey, (*encoder).itemCounts, descriptor{commit: (*Txn).commitCounts}),
+	plain(streakTable, "failure_streak", (*boardpb.FailureStreak).GetWorker, (*encoder).failureStreak, descriptor{}),
 )

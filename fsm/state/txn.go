@@ -281,6 +281,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 		x.s.attempts.leave() // its attempt may be from AddPrevious, and answers and later states will keep it now
 	}
 	x.notePosting(old, l)
+	x.forgetAttempts(old, l)
 	x.countReplacedLists(old, l)
 	x.linkNeeds(old, l)
 	flipped := x.linkAfter(old, l)

@@ -133,7 +133,8 @@ func contentsOf(record []byte) (kind uploadedKind, fields span) {
 		switch arm.Name() {
 		case "lease", "phase", "phase_state", "past_phase":
 			kind = sharingRecord
-		case "loop", "kept", "event", "audit", "readers", "read_pair", "wait", "member", "file_seen", "conflict":
+		case "loop", "kept", "event", "audit", "readers", "read_pair", "wait", "member", "file_seen", "conflict",
+			"attempt_log", "item_counts", "failure_streak":
 			kind = bookkeepingRecord
 		default:
 			return

@@ -24,7 +24,7 @@ import (
 func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, cmd := c.Service, request.GetApply().GetCommand()
 	n := c.Member.Node.Load()
-	if cmd == nil || n == nil || s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil ||
+	if cmd == nil || n == nil || s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil || service.HasReport(cmd) ||
 		service.WaitOf(cmd) > 0 || cmd.MayRunAsJob() || board.AboutFiles(cmd) {
 		return false
 	}

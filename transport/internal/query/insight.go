@@ -47,9 +47,10 @@ func readWorkers(b *state.Board, q *wirepb.WorkersQuery, answer *wirepb.ReadResp
 		return refused
 	}
 	out := &wirepb.WorkersAnswer{Total: found.Total, FromWallMs: found.FromMs, NowWallMs: found.NowMs}
+	processes := insight.ProcessesOf(b, q.Pattern)
 	for _, w := range found.Rows {
 		row := &wirepb.WorkerRow{Name: w.Name, Held: w.Held, Waiting: w.Waiting, Done: w.Done, Failed: w.Failed,
-			PerSecond: w.PerSecond, LastSeenWallMs: w.LastSeenWallMs}
+			PerSecond: w.PerSecond, LastSeenWallMs: w.LastSeenWallMs, Processes: processRows(processes[w.Name])}
 		if e := w.LastError; e != nil {
 			row.LastErrorKey, row.LastErrorWallMs, row.LastError = e.Key, e.WallMs, preview(e.Preview)
 			row.LastError.Gone = e.Text == ""

@@ -2,6 +2,7 @@ package query
 
 import (
 	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -21,6 +22,9 @@ func readQueue(b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answe
 	out.Counts.Parked += out.Counts.Cancelled // for older clients
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)
+	if q.Sums {
+		out.Sums = insight.SumsOf(b, q.Pattern)
+	}
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {
 			shown := state.CloneLease(l)

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/files"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
@@ -135,7 +136,9 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_Dump:
 		return dump(b, q.Dump, answer)
 	case *wirepb.ReadRequest_Leases:
-		return leases(b, q.Leases, answer)
+		return leases(b, actor, q.Leases, answer)
+	case *wirepb.ReadRequest_Logs:
+		return readLogs(b, actor, q.Logs, answer)
 	case *wirepb.ReadRequest_Search:
 		return search(b, actor, q.Search, answer)
 	case *wirepb.ReadRequest_Find:
@@ -163,7 +166,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_Forecast:
 		return readForecast(b, q.Forecast, answer)
 	case *wirepb.ReadRequest_Who:
-		answer.Answer = &wirepb.ReadResponse_Who{Who: readWho(b, q.Who)}
+		answer.Answer = &wirepb.ReadResponse_Who{Who: readWho(b, actor, q.Who)}
 	case *wirepb.ReadRequest_Locks:
 		return readLocks(b, q.Locks, answer)
 	case *wirepb.ReadRequest_Inbox:
@@ -199,7 +202,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_Executions:
 		executions(b, answer)
 	case *wirepb.ReadRequest_Why:
-		return why(b, q.Why, answer)
+		return why(b, actor, q.Why, answer)
 	case *wirepb.ReadRequest_WhoRead:
 		return whoRead(b, q.WhoRead, answer)
 	case *wirepb.ReadRequest_LoopStatus:
@@ -291,7 +294,7 @@ func trace(b *state.Board, q *wirepb.TraceQuery, answer *wirepb.ReadResponse) *b
 	return nil
 }
 
-func why(b *state.Board, q *wirepb.WhyQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	explain := board.Why
 	what, isPhase := state.PhaseOf(q.Key)
 	if isPhase {
@@ -303,7 +306,7 @@ func why(b *state.Board, q *wirepb.WhyQuery, answer *wirepb.ReadResponse) *board
 	if refused != nil {
 		return board.Explain(refused)
 	}
-	out := &wirepb.WhyAnswer{}
+	out := &wirepb.WhyAnswer{Running: runningRow(b, actor, b.Lease(q.Key)), Sums: insight.SumsOf(b, q.Key)}
 	for _, r := range rows {
 		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
 			Command: r.Command, CommandWording: r.Wording})
@@ -326,7 +329,7 @@ func readerRows(rows []board.ReaderRow) (out []*wirepb.ReaderRow) {
 	return out
 }
 
-func leases(b *state.Board, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+func leases(b *state.Board, actor *boardpb.Actor, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	rows, next, refused := board.Leases(b, board.LeaseFilter{
 		Pattern: q.Pattern, Holder: q.Holder, Reclaimable: q.Reclaimable, States: q.States,
 		ExpiringWithinMs: q.ExpiringWithinMs, Limit: q.Limit, After: q.After,
@@ -336,15 +339,16 @@ func leases(b *state.Board, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) 
 	}
 	out := make([]*wirepb.LeaseRow, len(rows))
 	for i, row := range rows {
-		out[i] = leaseRow(b, row)
+		out[i] = leaseRow(b, actor, row)
 	}
 	answer.Answer = &wirepb.ReadResponse_Leases{Leases: &wirepb.LeasesAnswer{Leases: out, Next: next}}
 	return nil
 }
 
-func leaseRow(b *state.Board, row board.LeaseRow) *wirepb.LeaseRow {
+func leaseRow(b *state.Board, actor *boardpb.Actor, row board.LeaseRow) *wirepb.LeaseRow {
 	out := &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
-		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
+		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease),
+		Running: runningRow(b, actor, row.Lease)}
 	if out.Status == boardpb.ItemStatus_ITEM_STATUS_READY {
 		hold := b.HoldOn(row.Lease.Key)
 		out.HeldBack, out.Rule = hold.Why, hold.Rule.GetPattern()
@@ -412,7 +416,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
-		*wirepb.ReadRequest_Locks:
+		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

@@ -28,7 +28,7 @@ func search(b *state.Board, actor *boardpb.Actor, q *wirepb.SearchQuery, answer 
 		row := &wirepb.SearchRow{Key: m.Key, Version: m.Entry.GetVersion(), Author: m.Entry.GetAuthor(), WallMs: m.Entry.GetWallMs(),
 			Summary: m.Entry.GetSummary(), Stalled: m.Stalled}
 		if m.Lease != nil {
-			row.Lease = leaseRow(b, m.LeaseRow)
+			row.Lease = leaseRow(b, actor, m.LeaseRow)
 		}
 		if q.Previews {
 			addPreviews(b, actor, m, row)

@@ -4,18 +4,29 @@ import (
 	"time"
 
 	"raftboard/fsm/insight"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
 	wirepb "raftboard/transport/pb"
 )
 
-func readWho(b *state.Board, q *wirepb.WhoQuery) *wirepb.WhoAnswer {
+// runningPerAnswer keeps the answer within the size of a message.
+const runningPerAnswer = 500
+
+func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.WhoAnswer {
 	agents, total := insight.Who(b, q.GetLimit(), time.Now().UnixMilli())
 	out := &wirepb.WhoAnswer{Total: total}
+	processes, room := insight.ProcessesOf(b, ""), runningPerAnswer
 	for _, a := range agents {
+		var running []*wirepb.AttemptRow
+		for _, key := range a.Items[:min(len(a.Items), room)] {
+			if row := runningRow(b, actor, b.Lease(key)); row != nil {
+				running, room = append(running, row), room-1
+			}
+		}
 		out.Rows = append(out.Rows, &wirepb.WhoRow{Name: a.Name, Status: a.Status(), Items: a.Items, Held: a.Held, Paths: a.Paths, Locks: a.Locks,
 			WaitsFor: a.WaitsFor, WaitsForPaths: a.WaitsForPaths, Question: a.Question, Unread: transcript.Unread(b, a.Name),
-			Sessions: a.Sessions, LastSeenWallMs: a.LastSeenWallMs})
+			Sessions: a.Sessions, LastSeenWallMs: a.LastSeenWallMs, Processes: processRows(processes[a.Name]), Running: running})
 	}
 	return out
 }

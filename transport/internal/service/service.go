@@ -66,6 +66,8 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 	var answer *wirepb.ApplyResponse
 	if WaitOf(c) > 0 {
 		answer = s.applyWaiting(ctx, actor, c)
+	} else if c.GetWithReport() != nil && proto.Size(c) > limits.MaxRequestBytes {
+		answer = s.applyApart(ctx, actor, c)
 	} else if c.MayRunAsJob() {
 		answer = s.applyJob(ctx, actor, c, nil)
 	} else {
@@ -95,7 +97,7 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 			return refused, nil
 		}
 	}
-	if hooked {
+	if c = s.screenReports(ctx, c); hooked {
 		return s.proposeHooked(ctx, c)
 	}
 	return s.Propose(ctx, c)

@@ -1,0 +1,84 @@
+package board
+
+import (
+	"slices"
+
+	"raftboard/fsm/internal/attempts"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operation report. It does not say that hooks see it, because a node shows them each attempt by itself.
+var reportOp = newOp(operation[*boardpb.Report]{level: state.Level4, role: writers, surface: leaseSurface, reach: noKeys[*boardpb.Report],
+	check: checkReport, apply: report})
+
+func checkReport(o *boardpb.Report) *boardpb.Result {
+	bytes := 0
+	for _, a := range o.Attempts {
+		for _, piece := range a.GetOutput() {
+			bytes += len(piece.GetData())
+		}
+	}
+	if n := len(o.Attempts); n == 0 || n > boardpb.MaxReports || bytes > boardpb.MaxReportBytes {
+		return bad("attempts", "%d attempts with %d bytes of output; send 1 to %d with at most %d", n, bytes, boardpb.MaxReports, boardpb.MaxReportBytes)
+	}
+	return nil
+}
+
+func checkAttemptReport(o *boardpb.AttemptReport) *boardpb.Result {
+	if r := firstBad(checkKey(o.GetKey()), checkText("progress", o.GetProgress(), boardpb.MaxProgressBytes)); r != nil {
+		return r
+	}
+	switch {
+	case len(o.Output) > boardpb.MaxLogPieces:
+		return bad("output", "%d pieces, at most %d", len(o.Output), boardpb.MaxLogPieces)
+	case slices.ContainsFunc(o.Output, func(piece *boardpb.Output) bool { return piece.GetOffset() > 1<<53 }):
+		return bad("offset", "at most 2^53")
+	case o.QuietMs < 0:
+		return bad("quiet_ms", "%d is below 0", o.QuietMs)
+	case len(o.Counts) > boardpb.MaxCountNames:
+		return bad("counts", "%d names, at most %d", len(o.Counts), boardpb.MaxCountNames)
+	case o.SharesKey != "" && state.CheckKey(o.SharesKey) != "":
+		return bad("shares_key", "%+q is not a key", clip(o.SharesKey))
+	}
+	for _, c := range o.Counts {
+		if why := state.CheckCount(c); why != "" {
+			return bad("counts", "%+q: %s", clip(c.GetName()), why)
+		}
+	}
+	return nil
+}
+
+// report judges each attempt by itself, because a worker sends those of all its slots together.
+func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
+	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+	if !x.Settings().GetKeepLogs() {
+		out.Field = boardpb.FieldLogsOff
+	}
+	for _, a := range o.Attempts {
+		r := firstBad(checkAttemptReport(a), Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{a.GetKey()}}))
+		if r == nil {
+			r = attempts.Store(x, a)
+		}
+		if r != nil {
+			if r.Generation = a.GetGeneration(); len(a.GetKey()) <= state.MaxKeyBytes {
+				r.Key = a.GetKey()
+			}
+			out.Results = append(out.Results, Explain(r))
+		}
+	}
+	return out
+}
+
+// noteEnding is for a held lease that is about to end.
+func noteEnding(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boardpb.EndedBy) {
+	e := attempts.Ending{Cause: cause}
+	switch cause {
+	case boardpb.EndedBy_ENDED_BY_FAILED: // a job that parks its item early blames the item
+		e.Failed = to != parked || exhausted(x, l, cause)
+		e.RetryAfterMs = x.Command().GetFail().GetRetryAfterMs()
+	case boardpb.EndedBy_ENDED_BY_TIME_LIMIT, boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
+		e.Failed = !isUnconfirmed(l)
+	}
+	attempts.End(x, l, e)
+}

@@ -1,0 +1,184 @@
+package fsm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"raftboard/fsm/insight"
+	boardpb "raftboard/fsm/pb"
+)
+
+// slot opens a loop of a worker. All workers share one name, as they do with one token.
+func (r *queueRig) slot(host, id, more string) *queueRig {
+	slot := *r
+	slot.loop = r.must(`op loop_open {ttl_ms: 86400000 process {host: %q worker_id: %q pattern: "claims/*" %s}}`, host, id, more).Loop
+	return &slot
+}
+
+func (r *queueRig) claimForADay() *boardpb.Result {
+	return r.run(`op claim_next {pattern: "claims/*" max_attempts: 3 duration_ms: 86400000}`)
+}
+
+// gets claims, and wants that key or that reason for getting none.
+func (r *queueRig) gets(want string) *boardpb.Result {
+	r.t.Helper()
+	got := r.claimForADay()
+	if got.Key != want && got.Field != want {
+		r.t.Fatalf("got %v, want %s", got, want)
+	}
+	return got
+}
+
+func (r *queueRig) ends(how string, grant *boardpb.Result) {
+	r.t.Helper()
+	r.must("%s %s gen=%d", how, grant.Key, grant.Generation)
+}
+
+func queueOfItems(t *testing.T, n int) *queueRig {
+	r := newRoomyQueue(t)
+	r.postMany(n, &boardpb.Item{Key: "claims/%d", Value: []byte("1")})
+	return r
+}
+
+func TestARetryWaitsALimitedTimeForAWorkerThatHasNotFailedIt(t *testing.T) {
+	r := queueOfItems(t, 1)
+	a := r.slot("a", "1", "")
+	r.slot("b", "2", "")
+	a.ends("fail", a.gets("claims/0"))
+	a.gets(boardpb.FieldLeftToOthers)
+	r.slot("a", "3", "").gets(boardpb.FieldLeftToOthers)
+	r.must("enqueue claims/later 1")
+	a.ends("complete", a.gets("claims/later"))
+	a.twin = r.restored()
+	r.now += 29_999
+	a.gets(boardpb.FieldLeftToOthers)
+	r.now++
+	a.ends("fail", a.gets("claims/0"))
+	r.now += 3_599_999
+	a.gets(boardpb.FieldLeftToOthers)
+	r.now++
+	a.gets("claims/0")
+}
+
+func TestARetryWaitsForNobodyWhoCannotTakeIt(t *testing.T) {
+	r := queueOfItems(t, 1)
+	a, b := r.slot("a", "1", ""), r.slot("b", "2", "")
+	r.must(`op loop_open {process {host: "c" worker_id: "3" pattern: "claims/gpu-*"}}`)
+	a.ends("fail", a.gets("claims/0"))
+	a.gets(boardpb.FieldLeftToOthers)
+	b.must("op loop_close {}")
+	a.gets("claims/0")
+}
+
+func TestARetryPassesTheWaitingSlotOfTheWorkerThatFailedIt(t *testing.T) {
+	r := queueOfItems(t, 1)
+	a, idle, b := r.slot("a", "1", ""), r.slot("a", "1", ""), r.slot("b", "2", "")
+	grant := a.gets("claims/0")
+	const wait = `op claim_next {pattern: "claims/*" wait_ms: 60000} key=%s`
+	idle.run(wait, "first")
+	b.run(wait, "second")
+	a.ends("fail", grant)
+	if got := idle.run(wait, "first"); got.Field != boardpb.FieldLeftToOthers || got.RetryAfterMs == 0 || r.board().Lease("claims/0").Loop != b.loop {
+		t.Errorf("the first waiter got %v, and the item is %v", got, r.board().Lease("claims/0"))
+	}
+}
+
+func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
+	for name, begin := range map[string]func(r *queueRig) *queueRig{
+		"beside a healthy worker": func(r *queueRig) *queueRig { r.slot("b", "2", ""); return r.slot("a", "1", "") },
+		"alone, if it asks to":    func(r *queueRig) *queueRig { return r.slot("a", "1", "backs_off_alone: true") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := begin(queueOfItems(t, 20))
+			for range 5 {
+				a.ends("fail", a.claimForADay())
+			}
+			a.twin = a.restored()
+			for _, seconds := range []int64{1, 2, 4, 8, 16, 32, 60, 60} {
+				shown := insight.ProcessesOf(a.board(), "")["w1"][0]
+				if got := a.gets(boardpb.FieldBackingOff); got.RetryAfterMs != seconds*1000 || !shown.BackingOff || shown.Place.Host != "a" {
+					t.Fatalf("got %v and %v, want a pause of %d s", got, shown, seconds)
+				}
+				a.now += seconds * 1000
+				probe := a.claimForADay()
+				a.gets(boardpb.FieldBackingOff)
+				a.ends("fail", probe)
+			}
+			a.now += 60_000
+			a.ends("complete", a.gets("claims/13"))
+			a.gets("claims/14")
+			a.gets("claims/15")
+		})
+	}
+}
+
+func TestAWorkerBacksOffWhileAnAgentSucceeds(t *testing.T) {
+	r := queueOfItems(t, 10)
+	a := r.slot("a", "1", "")
+	for range 6 {
+		a.ends("fail", a.claimForADay())
+	}
+	r.finishNext("claims/*")
+	a.gets(boardpb.FieldBackingOff)
+	if a.must("op loop_close {}"); r.board().FailureStreak(r.board().Loop(a.loop)) != nil {
+		t.Error("the failures outlive their worker")
+	}
+}
+
+func TestOneCrashedBatchIsOneFailure(t *testing.T) {
+	a := queueOfItems(t, 20).slot("a", "1", "backs_off_alone: true")
+	var batch []*boardpb.Result
+	for range 16 {
+		batch = append(batch, a.claimForADay())
+	}
+	for _, grant := range batch {
+		a.ends("fail", grant)
+	}
+	a.gets("claims/16")
+}
+
+func TestPlainWorkersParkBadItemsWithoutAnyPause(t *testing.T) {
+	for workers := 1; workers <= 4; workers++ {
+		r := queueOfItems(t, 100)
+		var all []*queueRig
+		for i := range workers {
+			all = append(all, r.slot(fmt.Sprint("h", i/2), fmt.Sprint(i), ""))
+		}
+		for i := range 300 * workers { // no time passes
+			if got := all[i%workers].claimForADay(); got.Outcome == boardpb.Outcome_OUTCOME_OK {
+				all[i%workers].ends("fail", got)
+			}
+		}
+		if counts := r.board().Counts()[0]; counts.Parked != 100 {
+			t.Errorf("%d workers left %v", workers, counts)
+		}
+	}
+}
+
+func TestBrokenWorkersParkNoHealthyItem(t *testing.T) {
+	for seed := range uint64(20) {
+		dice := rand.New(rand.NewPCG(seed, 0))
+		items, jobSeconds := 1+dice.IntN(60), 1+dice.IntN(50)
+		r := queueOfItems(t, items)
+		healthy := r.slot("good", "good", "")
+		var broken []*queueRig
+		for i := range 1 + dice.IntN(3) {
+			broken = append(broken, r.slot("bad", fmt.Sprint(i), ""))
+		}
+		for range items {
+			job := healthy.claimForADay()
+			if job.Outcome != boardpb.Outcome_OUTCOME_OK {
+				t.Fatalf("seed %d: %v", seed, job)
+			}
+			for range jobSeconds {
+				r.now += 1000
+				w := broken[dice.IntN(len(broken))]
+				for got := w.claimForADay(); got.Outcome == boardpb.Outcome_OUTCOME_OK; got = w.claimForADay() {
+					w.ends("fail", got)
+				}
+			}
+			healthy.ends("complete", job)
+		}
+	}
+}

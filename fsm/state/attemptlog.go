@@ -1,0 +1,170 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Logs have a share of the memory beside the budget, so they never cause a refusal. The oldest go when it is used up.
+// A closed board must keep its digest, so its logs count against the budget instead.
+const (
+	logShare       = 16 // this fraction of the budget
+	maxLogMemory   = 256 << 20
+	logMemory      = 1280 // a record with its process, and its places in the indexes
+	logPieceMemory = 112
+	logsPerTrim    = 4 * boardpb.MaxReports
+)
+
+var logTable = new(plainTable[*boardpb.AttemptLog]) // constant: by key and generation
+
+func logID(key string, generation uint64) string { return key + "\x00" + numberKey(generation) }
+func idOfLog(v *boardpb.AttemptLog) string       { return logID(v.Key, v.Generation) }
+
+func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
+	e.start('a', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+// logIndex is derived from a board's logs.
+type logIndex struct {
+	memory int
+	byAge  btree.Map[string, string] // to their ids
+}
+
+// follow adds a log, or with sign -1 takes it out. Those of running attempts go last, because the oldest of them hangs.
+func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
+	if v.GetKey() == "" {
+		return
+	}
+	bytes := 4*len(v.Key) + len(v.SharesKey) + len(v.Progress) + len(v.Process.GetPattern())
+	for _, piece := range v.Output {
+		bytes += len(piece.GetData())
+	}
+	in.memory += sign * (logMemory + logPieceMemory*len(v.Output) + int(allocated(uint64(bytes))))
+	age := uint64(v.WallMs)
+	if !v.Ended {
+		age |= 1 << 63
+	}
+	if sign > 0 {
+		in.byAge.Set(revKey(age, idOfLog(v)), idOfLog(v))
+	} else {
+		in.byAge.Delete(revKey(age, idOfLog(v)))
+	}
+}
+
+func (b *board) indexLogs() {
+	b.logs = logIndex{}
+	logTable.on(b).scan(func(_ string, r *Record[*boardpb.AttemptLog]) bool {
+		b.logs.follow(r.newest(), +1)
+		return true
+	})
+}
+
+func (x *Txn) commitLogs(at uint64) {
+	for _, ch := range logTable.staged(x).list {
+		old, _ := logTable.on(x.b).get(ch.key)
+		x.b.logs.follow(old, -1)
+		x.b.logs.follow(ch.v, +1)
+	}
+	commitPlain(x, at, logTable, (*encoder).attemptLog)
+}
+
+// closedLogMemory is what the board's logs count against the budget.
+func (b *board) closedLogMemory() int {
+	if b.head.closedRev == 0 {
+		return 0
+	}
+	return b.logs.memory
+}
+
+// noteLogs records how much of their share the logs of a board take.
+func (s *State) noteLogs(board string, memory int) {
+	if memory == 0 && s.logMemory == 0 {
+		return
+	}
+	s.logMemory += memory - s.logging[board]
+	if s.logging[board] = memory; memory == 0 {
+		delete(s.logging, board)
+	}
+}
+
+// TrimLogs drops the oldest logs of all boards while they take more than their share.
+func (s *State) TrimLogs() {
+	for n := 0; n < logsPerTrim && s.logMemory > 0 && uint64(s.logMemory) > min(BudgetOf(s.cluster).Bytes/logShare, maxLogMemory); n++ {
+		var oldest, board, id string
+		for name := range s.logging { // the least one does not depend on the order
+			age, first, _ := s.boards[name].logs.byAge.Min()
+			if !s.Paused(name) && (board == "" || age < oldest || age == oldest && name < board) {
+				oldest, board, id = age, name, first
+			}
+		}
+		if board == "" {
+			return
+		}
+		x := s.BeginTxn(board, nil)
+		dropped, _ := lookup(x, logTable, id)
+		logTable.put(x, id, nil, true)
+		x.PutAttemptLog(&boardpb.AttemptLog{WallMs: max(dropped.WallMs, x.AttemptLog("", 0).GetWallMs())})
+		x.Commit()
+	}
+}
+
+// isEmpty tells cheaply that a table has no record, not even a staged one.
+func isEmpty[V any](x *Txn, t *plainTable[V]) bool {
+	return x.changed&(1<<t.position) == 0 && t.on(x.b).len() == 0
+}
+
+// AttemptLog returns the record of an attempt, or nil. Change only a copy of it.
+func (x *Txn) AttemptLog(key string, generation uint64) (v *boardpb.AttemptLog) {
+	if !isEmpty(x, logTable) {
+		v, _ = lookup(x, logTable, logID(key, generation))
+	}
+	return v
+}
+
+// AttemptLog is that of a View.
+func (b *Board) AttemptLog(key string, generation uint64) *boardpb.AttemptLog {
+	v, _ := logTable.in(b.published).get(logID(key, generation), b.at)
+	return v
+}
+
+// PutAttemptLog stages the record of an attempt that its item lists.
+func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
+	v.Key = strings.Clone(v.Key) // it may point into the record of a lease
+	logTable.put(x, idOfLog(v), v, false)
+}
+
+// forgetAttempts drops the logs of the attempts that a lease no longer lists, and the counts of an item that is gone.
+func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
+	replaced := l == nil || old.GetPosted() != l.Posted
+	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
+		return
+	}
+	if replaced && !isHeld(l) && x.ItemCounts(old.Key) != nil {
+		countsTable.put(x, old.Key, nil, true)
+	}
+	for _, p := range old.Previous {
+		listed := slices.ContainsFunc(l.GetPrevious(), func(q *boardpb.Previous) bool { return q.Generation == p.Generation })
+		if !listed && x.AttemptLog(old.Key, p.Generation) != nil {
+			logTable.put(x, logID(old.Key, p.Generation), nil, true)
+		}
+	}
+}
+
+func (s *soundness) logs() {
+	logTable.on(s.b).scan(func(_ string, r *Record[*boardpb.AttemptLog]) bool {
+		v := r.newest()
+		ends := map[bool]uint64{}
+		for _, piece := range v.Output {
+			s.must(piece.Offset >= ends[piece.Stdout] && piece.Offset < most, "the log of %q is not in order", v.Key)
+			ends[piece.Stdout] = piece.Offset + uint64(len(piece.Data))
+		}
+		return s.must(ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces && within(v.RetryTMs) &&
+			CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == ""), "the log of %q is not valid", v.Key)
+	})
+}

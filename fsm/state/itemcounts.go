@@ -1,0 +1,89 @@
+package state
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Counts go into sums, so they are never dropped or refused to make room. They are priced as bookkeeping.
+
+var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: by key
+
+func (e *encoder) itemCounts(board string, v *boardpb.ItemCounts) Sum {
+	e.start('c', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func countsMemory(v *boardpb.ItemCounts) int {
+	const nameMemory, attemptMemory, valueMemory = 64, 96, 16
+	if v == nil {
+		return 0
+	}
+	return keyMemory + int(allocated(uint64(len(v.Key)))) + nameMemory*len(v.Names) + len(v.Attempts)*(attemptMemory+valueMemory*len(v.Names))
+}
+
+func (b *board) priceCounts() {
+	b.countsBytes = 0
+	countsTable.on(b).scan(func(_ string, r *Record[*boardpb.ItemCounts]) bool {
+		b.countsBytes += countsMemory(r.newest())
+		return true
+	})
+}
+
+func (x *Txn) commitCounts(at uint64) {
+	for _, ch := range countsTable.staged(x).list {
+		old, _ := countsTable.on(x.b).get(ch.key)
+		x.b.countsBytes += countsMemory(ch.v) - countsMemory(old)
+	}
+	commitPlain(x, at, countsTable, (*encoder).itemCounts)
+}
+
+// ItemCounts returns what the attempts at an item have counted, or nil. Change only a copy of it.
+func (x *Txn) ItemCounts(key string) (v *boardpb.ItemCounts) {
+	if !isEmpty(x, countsTable) {
+		v, _ = lookup(x, countsTable, key)
+	}
+	return v
+}
+
+// PutItemCounts stages the counts of an item.
+func (x *Txn) PutItemCounts(v *boardpb.ItemCounts) { countsTable.put(x, v.Key, v, false) }
+
+// ItemCounts calls each for the counts of the items that match a pattern, by key.
+func (b *Board) ItemCounts(p Pattern, each func(*boardpb.ItemCounts)) {
+	prefix, literal := p.Prefix(), p.Literal()
+	countsTable.in(b.published).ascend(prefix, b.at, func(key string, v *boardpb.ItemCounts) bool {
+		if p.Match(key) {
+			each(v)
+		}
+		return strings.HasPrefix(key, prefix) && (!literal || key < p.text)
+	})
+}
+
+// CheckCount says what is wrong with a count, or "".
+func CheckCount(c *boardpb.Count) string {
+	switch {
+	case c.GetName() == "" || !isPlainWord(c.Name, 32):
+		return "a name has 1 to 32 letters, digits, dots, dashes and underscores"
+	case math.IsNaN(c.Value) || c.Value < 0 || c.Value > 1e15:
+		return "a value goes from 0 to 1e15"
+	}
+	return ""
+}
+
+func (s *soundness) counts() {
+	countsTable.on(s.b).scan(func(key string, r *Record[*boardpb.ItemCounts]) bool {
+		v := r.newest()
+		sound := len(v.Names) <= boardpb.MaxCountNames && len(v.Attempts) <= MaxPrevious+2 &&
+			!slices.ContainsFunc(v.Names, func(name string) bool { return CheckCount(&boardpb.Count{Name: name}) != "" })
+		for _, a := range v.Attempts {
+			sound = sound && len(a.Values) <= len(v.Names) &&
+				!slices.ContainsFunc(a.Values, func(n float64) bool { return math.IsNaN(n) || n < 0 || n > math.MaxFloat32 })
+		}
+		return s.must(sound, "the counts of %q are not valid", key)
+	})
+}

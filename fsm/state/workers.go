@@ -1,0 +1,118 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+var streakTable = new(plainTable[*boardpb.FailureStreak]) // constant: by worker; each goes with its worker's last loop
+
+func (e *encoder) failureStreak(board string, v *boardpb.FailureStreak) Sum {
+	e.start('k', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func isPlainWord(s string, most int) bool {
+	return len(s) <= most && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == ""
+}
+
+// CheckProcess says what is wrong with a process, or "". Answers show its host without a fence.
+func CheckProcess(p *boardpb.Process) (why string) {
+	switch {
+	case !isPlainWord(p.GetHost(), 64):
+		return "the host has at most 64 letters, digits, dots, dashes and underscores"
+	case !isPlainWord(p.GetWorkerId(), 32):
+		return "the worker_id has at most 32 letters, digits, dots, dashes and underscores"
+	case (p.GetWorkerId() == "") != (p.GetPattern() == ""):
+		return "give both worker_id and pattern, or neither"
+	case p.GetPattern() != "":
+		_, why = ParsePattern(p.Pattern)
+	}
+	return why
+}
+
+// WorkerOf is what all loops of one worker have in common, or "" for another loop.
+func WorkerOf(l *boardpb.Loop) string {
+	if l.GetProcess().GetWorkerId() == "" {
+		return ""
+	}
+	return nameInIndex(l) + "/" + l.Process.WorkerId
+}
+
+func isActive(l *boardpb.Loop) bool { return l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE }
+
+// followWorker is for a loop whose state changes.
+func (b *board) followWorker(old, l *boardpb.Loop) {
+	if isActive(old) && WorkerOf(old) != "" {
+		b.workers.remove(WorkerOf(old), old.Id)
+	}
+	if isActive(l) && WorkerOf(l) != "" {
+		b.workers.add(WorkerOf(l), l.Id)
+	}
+}
+
+// ActiveLoopOf returns one active loop of a worker, or nil.
+func (x *Txn) ActiveLoopOf(worker string) (found *boardpb.Loop) {
+	x.b.workers.pairs.Ascend(worker+"\x00", func(pair string) bool {
+		id, ours := strings.CutPrefix(pair, worker+"\x00")
+		if ours && isActive(x.Loop(id)) {
+			found = x.Loop(id)
+		}
+		return ours && found == nil
+	})
+	return found
+}
+
+// Workers calls each for one active loop of every worker.
+func (x *Txn) Workers(each func(*boardpb.Loop)) {
+	x.b.workers.heads(func(worker string) {
+		if l := x.ActiveLoopOf(worker); l != nil {
+			each(l)
+		}
+	})
+}
+
+// Workers is that of a View.
+func (b *Board) Workers(each func(*boardpb.Loop)) {
+	seen := map[string]bool{"": true}
+	b.LatestLoops(func(l *boardpb.Loop) {
+		if isActive(l) && !seen[WorkerOf(l)] {
+			seen[WorkerOf(l)] = true
+			each(l)
+		}
+	})
+}
+
+// FailureStreak returns that of a loop's worker, or nil. Change only a copy of it.
+func (x *Txn) FailureStreak(l *boardpb.Loop) (v *boardpb.FailureStreak) {
+	if !isEmpty(x, streakTable) {
+		v, _ = lookup(x, streakTable, WorkerOf(l))
+	}
+	return v
+}
+
+// FailureStreak is that of a View.
+func (b *Board) FailureStreak(l *boardpb.Loop) *boardpb.FailureStreak {
+	v, _ := streakTable.in(b.published).get(WorkerOf(l), b.at)
+	return v
+}
+
+// FailureStreaks calls each for all streaks but those that this Txn began.
+func (x *Txn) FailureStreaks(each func(*boardpb.FailureStreak)) {
+	streakTable.on(x.b).scan(func(worker string, _ *Record[*boardpb.FailureStreak]) bool {
+		if v, found := lookup(x, streakTable, worker); found {
+			each(v)
+		}
+		return true
+	})
+}
+
+// PutFailureStreak stages a streak, or ends one that has no failures.
+func (x *Txn) PutFailureStreak(v *boardpb.FailureStreak) {
+	streakTable.put(x, v.Worker, v, v.Failures == 0)
+}
+
+// HasAttemptRecords is false on a board where no job has reported or failed, so that claims and completions there cost no more.
+func (x *Txn) HasAttemptRecords() bool { return !isEmpty(x, logTable) || !isEmpty(x, streakTable) }

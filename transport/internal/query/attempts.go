@@ -1,0 +1,84 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/fsm/insight"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/logtail"
+	wirepb "raftboard/transport/pb"
+)
+
+// nowMs goes on while the board's own clock waits for the next commit.
+func nowMs(b *state.Board) int64 { return max(time.Now().UnixMilli(), b.Wall()) }
+
+// outputOf is the record with an attempt's output, which in a batch is that of another item. It is nil if that
+// record is gone, or the reader may not see it.
+func outputOf(b *state.Board, actor *boardpb.Actor, a insight.Attempt) *boardpb.AttemptLog {
+	switch {
+	case a.Log.SharesKey == "":
+		return a.Log
+	case mayReadKey(b, actor, a.Log.SharesKey) != nil:
+		return nil
+	}
+	return b.AttemptLog(a.Log.SharesKey, a.Log.SharesGeneration)
+}
+
+func attemptRow(b *state.Board, actor *boardpb.Actor, a insight.Attempt) *wirepb.AttemptRow {
+	own, log := a.Log, outputOf(b, actor, a)
+	row := &wirepb.AttemptRow{Key: own.Key, Generation: own.Generation, Attempt: own.Number, Worker: a.Grant.Owner, Process: own.Process,
+		BeganWallMs: own.BeganWallMs, EndedBy: a.Grant.EndedBy, Reason: a.Grant.Reason, Counts: a.Counts, SharesKey: own.SharesKey,
+		Progress: oneLine([]byte(cmp.Or(own.Progress, log.GetProgress())), boardpb.MaxProgressBytes), ProgressWallMs: cmp.Or(own.ProgressWallMs, log.GetProgressWallMs()),
+		PrintedBytes: log.GetStdoutBytes() + log.GetStderrBytes(), StdoutIsResult: log.GetStdoutIsResult(), Rejected: own.Rejected || log.GetRejected(),
+		LastLine: lastLine(log.GetOutput()), LogGone: a.LogGone || log == nil && mayReadKey(b, actor, own.SharesKey) == nil}
+	if own.BeganWallMs > 0 {
+		row.RanMs = max(0, cmp.Or(a.Grant.EndedWallMs, nowMs(b))-own.BeganWallMs)
+	}
+	if row.PrintedBytes > 0 {
+		row.QuietMs = new(max(0, nowMs(b)-log.PrintedWallMs))
+	}
+	return row
+}
+
+// runningRow describes the attempt of a held item, or is nil if its lease says all that is known.
+func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.AttemptRow {
+	if l.GetState() != boardpb.LeaseState_LEASE_STATE_HELD || state.IsLock(l.Key) ||
+		b.Loop(l.Loop).GetProcess() == nil && b.AttemptLog(l.Key, l.Generation) == nil {
+		return nil
+	}
+	return attemptRow(b, actor, insight.AttemptsOf(b, l)[0])
+}
+
+// lastLine looks only at the end of each piece, because a listing asks this of a thousand logs.
+func lastLine(log []*boardpb.Output) string {
+	const searched, shown = 2048, 200
+	for _, piece := range slices.Backward(log) {
+		for _, line := range slices.Backward(bytes.Split(piece.Data[max(0, len(piece.Data)-searched):], []byte("\n"))) {
+			if text := oneLine(line[:logtail.Settled(line)], shown); text != "" {
+				return text
+			}
+		}
+	}
+	return ""
+}
+
+func oneLine(data []byte, most int) string {
+	text := strings.Join(strings.Fields(logtail.Clean(data)), " ")
+	if len(text) > most {
+		return strings.ToValidUTF8(text[:most-len("…")], "") + "…"
+	}
+	return text
+}
+
+func processRows(processes []insight.Process) (rows []*wirepb.ProcessRow) {
+	for _, p := range processes {
+		rows = append(rows, &wirepb.ProcessRow{Process: p.Place, Failures: p.Failures, BackingOff: p.BackingOff, ProbeInMs: p.ProbeInMs,
+			LastErrorKey: p.LastErrorKey, LastError: p.LastError})
+	}
+	return rows
+}

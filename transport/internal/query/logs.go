@@ -1,0 +1,105 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/hint"
+	"raftboard/internal/logtail"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// After an attempt has ended, its worker may still send output: within a second or two if the job has not printed
+// yet, and otherwise until it has stopped the job, which gets 10 s for that.
+const firstWordsMs, lastWordsMs = 3000, 15_000
+
+func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	_, _, l, _, refused := board.Get(b, q.GetKey())
+	all := insight.AttemptsOf(b, l)
+	if !l.GetPosted() && len(all) == 0 {
+		return cmp.Or(refused, hint.Set(refusal.New(boardpb.Code_CODE_WRONG_MODE, q.Key+" is not an item, so it has no log", ""), hint.New("read it: {get $key}", q.Key)))
+	}
+	out := &wirepb.LogsAnswer{Status: l.Status(), Sums: insight.SumsOf(b, q.Key), LogsOff: !b.Settings().GetKeepLogs(), Generation: q.Generation}
+	for _, a := range all {
+		out.Attempts = append(out.Attempts, attemptRow(b, actor, a))
+	}
+	at := slices.IndexFunc(all, func(a insight.Attempt) bool {
+		return cmp.Or(q.Attempt, a.Log.Number) == a.Log.Number && cmp.Or(q.Generation, a.Log.Generation) == a.Log.Generation
+	})
+	if at >= 0 {
+		log := outputOf(b, actor, all[at])
+		out.Generation, out.More = all[at].Log.Generation, mayPrint(all[at], log, nowMs(b), at == 0)
+		addPieces(out, q, log)
+	} else if q.Attempt > 0 { // a follower whose generation is no longer listed goes on with the next
+		return hint.Set(refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s lists no attempt %d", q.Key, q.Attempt), ""),
+			hint.New("see its newest attempt: {logs $key}", q.Key))
+	}
+	answer.Answer = &wirepb.ReadResponse_Logs{Logs: out}
+	return nil
+}
+
+func mayPrint(a insight.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
+	switch since, cause := now-a.Grant.EndedWallMs, a.Grant.EndedBy; {
+	case cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED:
+		return true
+	case log.GetLast(), cause == boardpb.EndedBy_ENDED_BY_EXPIRED, cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
+		return false
+	case len(log.GetOutput()) > 0 && newest:
+		return since < lastWordsMs
+	default:
+		return a.Log.Process != nil && since < firstWordsMs
+	}
+}
+
+// streamReader turns the pieces of one stream into those of an answer.
+type streamReader struct {
+	next    uint64 // the offset up to which the reader has all
+	pending []byte // the start of a character or an escape sequence, which the next piece continues
+	midLine bool
+}
+
+func addPieces(out *wirepb.LogsAnswer, q *wirepb.LogsQuery, log *boardpb.AttemptLog) {
+	readers := map[bool]*streamReader{true: {next: q.FromStdout}, false: {next: q.FromStderr}}
+	ends := map[bool]uint64{true: log.GetStdoutBytes(), false: log.GetStderrBytes()}
+	if log.GetStdoutIsResult() {
+		ends[true] = 0
+	}
+	// The two empty pieces report what is missing at the end.
+	for _, stored := range slices.Concat(log.GetOutput(), []*boardpb.Output{{Stdout: true, Offset: ends[true]}, {Offset: ends[false]}}) {
+		piece := readers[stored.Stdout].read(stored, q.Raw, out.More || logtail.End(stored) < ends[stored.Stdout])
+		if piece.Dropped > 0 || piece.Text != "" || len(piece.Data) > 0 {
+			out.Pieces = append(out.Pieces, piece)
+		}
+	}
+	out.NextStdout, out.NextStderr = readers[true].next, readers[false].next
+}
+
+func (r *streamReader) read(stored *boardpb.Output, raw, more bool) *wirepb.LogPiece {
+	piece := &wirepb.LogPiece{Stdout: stored.Stdout}
+	if stored.Offset > r.next+uint64(len(r.pending)) {
+		piece.Dropped, *r = stored.Offset-r.next, streamReader{next: stored.Offset}
+	}
+	data := logtail.From(stored, r.next).Data
+	if skipped := len(stored.Data) - len(data); skipped > 0 {
+		r.midLine = stored.Data[skipped-1] != '\n'
+	}
+	if data, r.pending = slices.Concat(r.pending, data), nil; more && !raw {
+		settled := logtail.Settled(data)
+		data, r.pending = data[:settled], data[settled:]
+	}
+	if r.next += uint64(len(data)); raw || len(data) == 0 {
+		piece.Data = data
+		return piece
+	}
+	if piece.Text = logtail.Clean(data); r.midLine && logtail.Overwrites(data) { // the reader cannot take back what it has shown
+		piece.Text = "\n" + piece.Text
+	}
+	r.midLine = data[len(data)-1] != '\n'
+	return piece
+}

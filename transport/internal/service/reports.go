@@ -1,0 +1,133 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/logtail"
+	wirepb "raftboard/transport/pb"
+)
+
+// hookOverlap is how much of the stored output a hook sees again, so that it finds a secret which two reports split.
+const hookOverlap = 1024
+
+// HasReport tells whether a command must go through screenReports.
+func HasReport(c *boardpb.Command) bool { return c.GetWithReport() != nil || c.GetReport() != nil }
+
+// applyApart sends a report behind its command, because a result must not be refused for the size of its log.
+func (s *Service) applyApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
+	report := c.WithReport
+	c.WithReport = nil
+	r, leader := s.applyNow(ctx, actor, c)
+	if r.Code != boardpb.Code_CODE_UNAVAILABLE { // otherwise the caller sends both again
+		s.applyNow(ctx, actor, &boardpb.Command{Board: c.Board, Incarnation: c.Incarnation, Op: &boardpb.Command_Report{Report: report}})
+	}
+	return s.Applied(s.Told(ctx, c, r), leader)
+}
+
+// screenReports takes the text that the board must not keep out of a command, so that it reaches no disk. The rest
+// of the command goes on.
+func (s *Service) screenReports(ctx context.Context, c *boardpb.Command) *boardpb.Command {
+	if !HasReport(c) {
+		return c
+	}
+	b, _ := s.boardForHook(ctx, c, false)
+	logsOff := b != nil && !b.Settings().GetKeepLogs()
+	if !logsOff && s.Hooks.BeforeWrite == nil {
+		return c
+	}
+	c = proto.CloneOf(c) // a client in this process may still hold the report
+	reports := slices.Concat(c.GetReport().GetAttempts(), c.WithReport.GetAttempts())
+	if logsOff {
+		for _, a := range reports {
+			dropOutput(a)
+		}
+	}
+	if s.Hooks.BeforeWrite != nil {
+		ctx, cancel := hookContext(ctx)
+		defer cancel()
+		s.judgeReports(ctx, c, b, reports)
+	}
+	return c
+}
+
+func dropOutput(a *boardpb.AttemptReport) {
+	for _, piece := range a.Output {
+		piece.Offset, piece.Data = logtail.End(piece), nil
+	}
+}
+
+// judgeReports asks the hook about all reports at once, and after a rejection about each half. So hundreds of
+// printing jobs cost one question, and leave the hook its time for other writes.
+func (s *Service) judgeReports(ctx context.Context, c *boardpb.Command, b *state.Board, reports []*boardpb.AttemptReport) {
+	e := &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: "report", Message: &boardpb.Report{Attempts: reports}}
+	for i, a := range reports {
+		e.Texts = append(e.Texts, reportTexts(b, "attempts/"+strconv.Itoa(i)+"/", a)...)
+	}
+	if len(e.Texts) == 0 {
+		return
+	}
+	why, err := "", ctx.Err()
+	if err == nil {
+		why, err = s.Hooks.BeforeWrite(ctx, e)
+	}
+	switch err = cmp.Or(err, ctx.Err()); {
+	case err != nil:
+		s.logger.Warn("a hook failed, so the output of jobs is left out", "board", c.Board, "by", c.Actor.Principal, "error", err)
+	case why == "":
+		return
+	case len(reports) > 1:
+		s.judgeReports(ctx, c, b, reports[:len(reports)/2])
+		s.judgeReports(ctx, c, b, reports[len(reports)/2:])
+		return
+	}
+	for _, a := range reports {
+		dropOutput(a)
+		a.Progress, a.Rejected = nil, true
+	}
+}
+
+// reportTexts has each stream as it was printed and, if that differs, as readers see it.
+func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []Text) {
+	add := func(name string, data []byte) {
+		if len(data) > 0 {
+			texts = append(texts, Text{at + name, strings.ToValidUTF8(string(data), "\ufffd")})
+		}
+		if shown := logtail.Clean(data); shown != string(data) {
+			texts = append(texts, Text{at + name + "_shown", shown})
+		}
+	}
+	var stored []*boardpb.Output
+	if b != nil {
+		stored = b.AttemptLog(a.Key, a.Generation).GetOutput()
+	}
+	add("stdout", withOverlap(logtail.Stream(stored, true), logtail.Stream(a.Output, true)))
+	add("stderr", withOverlap(logtail.Stream(stored, false), logtail.Stream(a.Output, false)))
+	if add("progress", []byte(a.GetProgress())); len(texts) == 0 {
+		return nil
+	}
+	return append(texts, Text{at + "key", a.Key})
+}
+
+// withOverlap joins the new pieces of a stream, behind the end of the stored ones.
+func withOverlap(stored, pieces []*boardpb.Output) (data []byte) {
+	if !slices.ContainsFunc(pieces, func(piece *boardpb.Output) bool { return len(piece.Data) > 0 }) {
+		return nil
+	}
+	for _, piece := range stored {
+		if from := pieces[0].Offset; logtail.End(piece) <= from {
+			data = append(data, logtail.From(piece, from-min(from, hookOverlap)).Data...)
+		}
+	}
+	for _, piece := range pieces {
+		data = append(data, piece.Data...)
+	}
+	return data
+}
