@@ -49,7 +49,6 @@ var Actions = map[string]Action{
 	"schema":   {"schema", "", readsBoard, "GET /schema"},
 	"txn-help": {"txn", "--help", 0, "GET /openapi.json"},
 	"why":      {"why", "$1", readsBoard, "GET /why/$1"},
-	"logs":     {"logs", "$1", readsBoard, "GET /logs?key=$1"},
 	"trace":    {"trace", "[$1]", readsBoard, "GET /trace[?ref=$1]"},
 	"who-read": {"who-read", "$1", readsBoard, "GET /readers?ref=$1"},
 
