@@ -43,6 +43,10 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 		if err != nil && (!answered || !survivable(err)) {
 			return err
 		}
+		if err == nil && answered && q.Generation == 0 && len(got.Attempts) > 1 { // several began since the last look
+			q.Generation = got.Attempts[len(got.Attempts)-1].Generation
+			continue
+		}
 		if err == nil {
 			if err := each(got); err != nil {
 				return err

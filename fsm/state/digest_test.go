@@ -59,6 +59,8 @@ func filled(v protoreflect.Value, d protoreflect.FieldDescriptor, n *int, level 
 		return protoreflect.ValueOfUint32(uint32(1000 + *n))
 	case protoreflect.Uint64Kind:
 		return protoreflect.ValueOfUint64(uint64(1000 + *n))
+	case protoreflect.DoubleKind:
+		return protoreflect.ValueOfFloat64(float64(*n))
 	}
 	panic("no filling for " + d.Kind().String())
 }
@@ -101,6 +103,8 @@ func other(d protoreflect.FieldDescriptor, v protoreflect.Value) protoreflect.Va
 	switch d.Kind() {
 	case protoreflect.EnumKind:
 		return protoreflect.ValueOfEnum(v.Enum() + 1)
+	case protoreflect.DoubleKind:
+		return protoreflect.ValueOfFloat64(v.Float() + 0.5)
 	case protoreflect.BoolKind:
 		return protoreflect.ValueOfBool(!v.Bool())
 	case protoreflect.StringKind:

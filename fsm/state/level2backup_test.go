@@ -20,7 +20,10 @@ func TestEveryFieldOfLevel3IsStrippedFromACopyAndItsDigest(t *testing.T) {
 			return
 		}
 		fields++
-		if feature := level3Feature(r); feature != "" {
+		if settings := r.GetHead().GetSettings(); settings != nil { // only a head that loads has a digest
+			r.GetHead().Name, settings.Namespaces = "b", DefaultSettings().Namespaces
+		}
+		if feature := level3Feature(without(newFieldFilter(isLevel4Field), r)); feature != "" {
 			t.Errorf("%s stops the backups of released clients, as %q", d.FullName(), feature)
 		}
 		var e encoder
