@@ -40,6 +40,8 @@ func TestTheReadsThatExplainAQueueStayWithinATokensKeys(t *testing.T) {
 			wantError(t, "failures of "+pattern, err, want)
 			_, _, err = bob.Workers(ctx, &wirepb.WorkersQuery{Pattern: pattern}, now)
 			wantError(t, "workers of "+pattern, err, want)
+			_, _, err = bob.Runs(ctx, &wirepb.RunsQuery{Pattern: pattern}, now)
+			wantError(t, "runs of "+pattern, err, want)
 			_, _, err = bob.Activity(ctx, &wirepb.ActivityQuery{Pattern: pattern}, now)
 			wantError(t, "activity of "+pattern, err, want)
 			_, _, err = bob.Forecast(ctx, &wirepb.ForecastQuery{Patterns: []string{"claims/a1", pattern}}, now)

@@ -13,8 +13,10 @@ const (
 	// A rate is that of the last minute. If fewer than enoughEndings items ended in it, it is that of slowWindowMs.
 	recentMs, slowWindowMs = 60_000, 15 * 60_000
 	enoughEndings          = 10
-	delaysRead             = 10_000
-	longestMs              = 100 * 366 * 24 * 3_600_000 // an estimate stops here, so that it fits into a time.Duration
+	// A queue stands still if nothing has begun or ended for stillAfterMs, and for stillFactor times as long as is usual.
+	stillAfterMs, stillFactor = 10_000, 3
+	delaysRead                = 10_000
+	longestMs                 = 100 * 366 * 24 * 3_600_000 // an estimate stops here, so that it fits into a time.Duration
 )
 
 // These say why a Forecast has no time.
@@ -40,7 +42,9 @@ type Forecast struct {
 type pace struct {
 	selection
 	recent, slow sample
-	settled      bool // older events no longer matter
+	settled      bool  // older events no longer matter
+	movedMs      int64 // when an item last began or ended
+	longestJobMs int64 // among the last few that ended
 }
 
 // sample counts endings from the oldest claim or ending on, so the time before the work began does not count.
@@ -96,6 +100,12 @@ func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 	if p.settled = enough && !isRecent; p.settled || !p.pattern.Match(ev.Key) {
 		return
 	}
+	p.movedMs = max(p.movedMs, ev.WallMs)
+	if endings > 0 && p.slow.endings < enoughEndings {
+		if l := p.b.Lease(ev.Key); l.Status() == done {
+			p.longestJobMs = max(p.longestJobMs, l.EndedTMs-l.AcquiredTMs)
+		}
+	}
 	if p.slow = (sample{p.slow.endings + endings, ev.WallMs}); isRecent {
 		p.recent = p.slow
 	}
@@ -107,14 +117,14 @@ func (p *pace) forecast(nowMs int64) Forecast {
 		PerSecond: perSecond(p.slow.endings, nowMs-p.slow.fromMs)}
 	nowT := p.b.T() + nowMs - p.b.Wall()
 	bound := p.ruleBound(counts, nowT)
-	switch idle := p.recent.endings == 0 && counts.Held == 0; {
+	switch {
 	case f.Left == 0:
 		f.Unknown = UnknownEmpty
 	case bound.paused:
 		f.Unknown, f.Rule = UnknownPaused, bound.rule
 	case f.Left == counts.Blocked:
 		f.Unknown = UnknownBlocked
-	case (idle || p.slow.endings == 0) && !bound.usedUp:
+	case p.standsStill(counts, nowMs) && !bound.usedUp:
 		f.Unknown = UnknownNoProgress
 	default:
 		ms := max(1, float64(p.longestDelay(nowT)))
@@ -127,6 +137,18 @@ func (p *pace) forecast(nowMs int64) Forecast {
 		f.TimeLeftMs = int64(min(math.Ceil(ms), longestMs))
 	}
 	return f
+}
+
+// standsStill tells whether the rate no longer describes the queue, as when its workers have left or its jobs hang.
+func (p *pace) standsStill(counts *boardpb.NamespaceCounts, nowMs int64) bool {
+	if p.slow.endings == 0 || p.recent.endings == 0 && counts.Held == 0 {
+		return true
+	}
+	usualMs := (p.movedMs - p.slow.fromMs) / int64(p.slow.endings)
+	if counts.Held > 0 { // long jobs that began together also end together, with nothing in between
+		usualMs = max(usualMs, p.longestJobMs)
+	}
+	return counts.Held+counts.Ready > 0 && nowMs-p.movedMs > max(stillAfterMs, stillFactor*usualMs)
 }
 
 // longestDelay is a lower bound if there are many delayed items.

@@ -287,6 +287,77 @@ func TestTheTimeLeftFollowsTheRateAndTheRules(t *testing.T) {
 	})
 }
 
+func TestAQueueThatStandsStillHasNoTimeLeft(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const moves, still = `{"unknown":null}`, `{"unknown":"no_progress","time_left_ms":null}`
+		want := func(queue, forecast string) {
+			t.Helper()
+			c.call(200, "GET /forecast?pattern=claims/"+queue+"*", "").want(`{"queues":[` + forecast + `]}`)
+		}
+		claim := func(queue string) string {
+			return c.call(200, "POST /claims", `{"next":"claims/`+queue+`*","ttl_ms":1800000}`).leaseRoute("complete")
+		}
+		var wave []string
+		c.postItems(numberedItems("claims/slow", 13)...)
+		for range 12 {
+			wave = append(wave, claim("slow"))
+		}
+		time.Sleep(70 * time.Second)
+		for _, complete := range wave {
+			c.call(200, complete, `{}`)
+		}
+		for _, queue := range []string{"deserted", "hung", "delayed"} {
+			c.postItems(numberedItems("claims/"+queue, 2)...)
+			c.call(200, claim(queue), `{}`)
+			want(queue, moves)
+		}
+		claim("slow")
+		claim("hung")
+		c.attempt("claims/delayed1", "fail", `{"retry_after_ms":40000}`)
+		time.Sleep(15 * time.Second)
+		want("deserted", still)
+		want("hung", still)
+		want("delayed", moves)
+		want("slow", moves)
+		claim("deserted")
+		want("deserted", moves)
+		time.Sleep(200 * time.Second)
+		want("slow", still)
+	})
+}
+
+func TestRunsGroupNestedKeysWithinThePattern(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		// A dash sorts before the slash, and a zero right after it.
+		for _, key := range []string{"a", "a-b/x", "a/x", "a/y/deep", "a0", "a0/y", "flat"} {
+			c.postItems(&boardpb.Item{Key: "claims/" + key})
+		}
+		board := c.Dial("worker").Board("default")
+		loop, err := board.OpenLoop(t.Context(), client.LoopOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range []string{"claims/a", "claims/a/x", "claims/a/y/deep"} {
+			_, grant, err := loop.Claim(t.Context(), key, client.ClaimOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			report := &boardpb.AttemptReport{Key: key, Generation: grant.Generation, Counts: []*boardpb.Count{{Name: "tokens", Value: 7}}}
+			if _, err := board.Report(t.Context(), report); err != nil {
+				t.Fatal(err)
+			}
+		}
+		first := c.call(200, "GET /runs?limit=2", "").want(`{"runs":[{"counts":{"pattern":"claims/a-b/**","ready":1}},
+			{"counts":{"pattern":"claims/a/**","ready":0,"held":2},"sums":{"tokens":14}}]}`)
+		c.call(200, "GET /runs?limit=1&after="+first.text("next"), "").want(`{"runs":[{"counts":{"pattern":"claims/a0/**","ready":1}}],"next":null}`)
+		c.call(200, "GET /runs?pattern=claims/*/y/*", "").want(`{"runs":[{"counts":{"pattern":"claims/a/y/*","held":1},"sums":{"tokens":7}}]}`)
+		c.call(200, "GET /runs?pattern=claims/*", "").want(`{"runs":[]}`)
+		c.call(400, "GET /runs?pattern=claims//", "")
+	})
+}
+
 func TestTheReadsThatExplainAQueueWorkAtLevel1(t *testing.T) {
 	t.Parallel()
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {

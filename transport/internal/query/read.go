@@ -159,6 +159,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return readFailures(b, q.Failures, answer)
 	case *wirepb.ReadRequest_Graph:
 		return readGraph(b, actor, q.Graph, answer)
+	case *wirepb.ReadRequest_Runs:
+		return readRuns(b, q.Runs, answer)
 	case *wirepb.ReadRequest_Workers:
 		return readWorkers(b, q.Workers, answer)
 	case *wirepb.ReadRequest_Activity:
@@ -416,7 +418,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
-		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs:
+		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE
