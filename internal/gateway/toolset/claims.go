@@ -25,6 +25,9 @@ func claimsTool() Tool {
 			{"after", aString, ""},
 			{"keys", aList, "instead of a pattern"},
 			{"wait", aWait, ""},
+			{"since", aString, `"start", then as the answer says: shows each ended item once, and wait ends at the next one`},
+			{"log", aString, "an item's key: shows its attempts and what it printed"},
+			{"generation", aNumber, "with log: an earlier attempt"},
 		}, listClaims)
 }
 
@@ -32,10 +35,17 @@ type claimsInput struct {
 	Pattern, Status, After string
 	Keys                   []string
 	Wait                   seconds
+	Since, Log             string
+	Generation             uint64
 }
 
 func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
-	if len(in.Keys) > 0 || in.Wait > 0 {
+	switch {
+	case in.Log != "":
+		return showLog(ctx, a, in)
+	case in.Generation > 0:
+		return nil, badInput("generation goes only with log")
+	case len(in.Keys) > 0 || in.Wait > 0 || in.Since != "":
 		return showOutcomes(ctx, a, in)
 	}
 	b, statuses := a.board(), strings.Fields(cmp.Or(in.Status, "held ready"))
@@ -44,7 +54,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	pages, hasMore := make([][]*wirepb.LeaseRow, len(statuses)), make([]bool, len(statuses))
 	me := a.startPrincipal(ctx)
 	reads := []func() error{func() (err error) {
-		if queue, _, err = b.Queue(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{}); in.Pattern == "" && limitedToKeys(err) {
+		if queue, _, err = b.QueueWithSums(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{}); in.Pattern == "" && limitedToKeys(err) {
 			return badInput("you cannot read all of this board, so pattern must name the items that you work on")
 		}
 		return err
@@ -64,7 +74,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	if err := a.all(reads...); err != nil {
 		return nil, err
 	}
-	out, items := append(lines{describeCounts(queue)}, own...), describeRules(queue.GetRules())
+	out, items := append(lines{describeCounts(queue)}, own...), append(describeSums(queue), describeRules(queue.GetRules())...)
 	for i, rows := range pages {
 		for _, row := range rows {
 			items.add("%s", describeItem(row, row.Status == boardpb.ItemStatus_ITEM_STATUS_HELD && a.keeps(ctx, row.Lease.Loop)))
@@ -214,6 +224,9 @@ func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	}
 	if l.Retried != nil {
 		line += ", sent back by " + l.Retried.By
+	}
+	if row.Running != nil && !kept {
+		line += "\n" + indent(describeAttempt(row.Running))
 	}
 	if l.Reason != "" {
 		line += "\n" + indent(l.Reason)

@@ -14,11 +14,11 @@ import (
 
 func finishTool() Tool {
 	return define("bb_finish", Replaces, "End your claim: complete it, fail it (it is tried again later), park it (no retry can help), or release it untried. "+
-		"Or keep it: save partial work, or extend the lease.",
+		"Or keep it: save partial work, report your progress in one line, or extend the lease.",
 		2, []param{
 			{"lease", aString, "from bb_claim or bb_claims"},
-			{"action", oneOf("complete", "fail", "park", "release", "save", "extend"), ""},
-			{"content", aString, "the result, reason or partial work"},
+			{"action", oneOf("complete", "fail", "park", "release", "save", "extend", "progress"), ""},
+			{"content", aString, "the result, reason, partial work or progress"},
 			{"results_key", aString, "optional: the key to store content in"},
 			{"cites", aList, "what it rests on, as key@version"},
 			{"retry_after", `{"type":"number","minimum":0,"maximum":86400}`, "seconds, with fail or release"},
@@ -37,13 +37,13 @@ type finishInput struct {
 // check refuses text that the action would drop.
 func (in finishInput) check() error {
 	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
-	fails := in.Action == "fail" || in.Action == "park"
+	tells := in.Action == "fail" || in.Action == "park" || in.Action == "progress"
 	switch {
 	case about && !stores:
 		return badInput("results_key and cites go only with the actions complete and save")
-	case in.Content == "" && (about || in.Action == "save" || fails):
+	case in.Content == "" && (about || in.Action == "save" || tells):
 		return badInput("content is missing")
-	case in.Content != "" && !stores && !fails:
+	case in.Content != "" && !stores && !tells:
 		return badInput("the action %s takes no content; the action save stores it", in.Action)
 	}
 	return nil
@@ -62,6 +62,8 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	switch in.Action {
 	case "save":
 		return save(ctx, a, h, in)
+	case "progress":
+		return reportProgress(ctx, a, h, in)
 	case "extend":
 		if res, err = accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault())); err != nil {
 			return nil, err

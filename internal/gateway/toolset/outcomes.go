@@ -39,18 +39,15 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	}
 	slices.Sort(in.Keys)
 	in.Keys, in.Pattern = slices.Compact(in.Keys), cmp.Or(in.Pattern, "**")
-	b, awaited := a.board(), in.Keys
-	if len(awaited) == 0 {
-		awaited = []string{in.Pattern}
+	if in.Since != "" {
+		return showEndings(ctx, a, in)
 	}
-	waiting, cancel := untilNews(ctx)
-	defer cancel()
-	if in.Wait > 0 {
-		waiting, cancel := context.WithTimeout(waiting, in.Wait.wait())
-		defer cancel()
-		if err := a.awaitEnd(waiting, b, awaited, in.Status == "held"); err != nil && waiting.Err() == nil {
-			return nil, err
-		}
+	b, awaited := a.board(), in.awaited()
+	if err := awaitItems(ctx, b, in, func(ctx context.Context) (over bool, err error) {
+		awaited, err = a.stillRunning(ctx, b, awaited, in.Status == "held")
+		return len(awaited) == 0, err
+	}); err != nil {
+		return nil, err
 	}
 	read := patternOutcomes
 	if len(in.Keys) > 0 {
@@ -60,33 +57,59 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if err != nil {
 		return nil, err
 	}
-	running, err := a.stillRunning(ctx, b, awaited, in.Status == "held")
+	running, err := a.stillRunning(ctx, b, in.awaited(), in.Status == "held")
 	if err != nil {
 		return nil, err
 	}
-	seen, out := &client.Observation{Outcome: "ok"}, append(lines{summary}, describeOutcomes(items, in)...)
+	attempts, err := a.runningAttempts(ctx, b, in, items)
+	if err != nil {
+		return nil, err
+	}
+	seen, out := &client.Observation{Outcome: "ok"}, append(lines{summary}, describeOutcomes(items, attempts)...)
 	if len(running) > 0 && in.Wait > 0 {
 		seen.Outcome, out[0] = "timeout", "timeout: not all have ended. "+summary
 		if in.Status == "held" {
 			out[0] = "timeout: none is held. " + summary
 		}
-		out.add("To go on waiting, call bb_claims again with wait")
+		out.add("The argument since shows each result only once. To go on waiting, call bb_claims again with wait")
 	}
 	seen.Text = out.String()
 	return seen, nil
 }
 
-// awaitEnd returns when none of the keys or patterns has an item that can still end by itself, or with orHeld when one is held.
-func (a *Agent) awaitEnd(ctx context.Context, b *client.Board, awaited []string, orHeld bool) error {
+// awaited is the keys of a call, or its pattern.
+func (in claimsInput) awaited() []string {
+	if len(in.Keys) > 0 {
+		return in.Keys
+	}
+	return []string{in.Pattern}
+}
+
+// awaitItems asks isOver whenever an item has ended, until it says yes, the call's wait has passed or news has come.
+func awaitItems(ctx context.Context, b *client.Board, in claimsInput, isOver func(context.Context) (bool, error)) error {
+	if in.Wait == 0 {
+		return nil
+	}
+	ctx, stop := untilNews(ctx)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, in.Wait.wait())
+	defer cancel()
+	if err := watchItems(ctx, b, in, isOver); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver func(context.Context) (bool, error)) error {
 	// Any item may be a prerequisite whose end leaves an awaited one stuck.
 	opts := client.WatchOptions{Patterns: []string{"**"}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK,
 		boardpb.Kind_KIND_CANCEL, boardpb.Kind_KIND_EDIT, boardpb.Kind_KIND_DELETE}}
-	if orHeld {
+	if in.Status == "held" {
 		opts.Kinds = append(opts.Kinds, boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM)
 	}
 	watch, err := b.Watch(ctx, opts)
 	if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
-		opts.Patterns = awaited
+		opts.Patterns = in.awaited()
 		watch, err = b.Watch(ctx, opts)
 	}
 	if err != nil {
@@ -104,7 +127,7 @@ func (a *Agent) awaitEnd(ctx context.Context, b *client.Board, awaited []string,
 		}
 	}()
 	for {
-		if awaited, err = a.stillRunning(ctx, b, awaited, orHeld); err != nil || len(awaited) == 0 {
+		if over, err := isOver(ctx); err != nil || over {
 			return err
 		}
 		pause(ctx, recountEvery)
@@ -144,14 +167,22 @@ func (a *Agent) stillRunning(ctx context.Context, b *client.Board, awaited []str
 	return running, nil
 }
 
+func patternSummary(ctx context.Context, b *client.Board, pattern string) (string, error) {
+	queue, _, err := b.QueueWithSums(ctx, pattern, client.ReadOptions{})
+	summary := describeCounts(queue)
+	if queue.GetStuck() > 0 {
+		summary += fmt.Sprintf("; %d of the blocked ones cannot run until you call bb_steer", queue.Stuck)
+	}
+	if sums := describeSums(queue); len(sums) > 0 {
+		summary += "\n" + modeltext.Fence(sums.String())
+	}
+	return summary, err
+}
+
 // patternOutcomes reads one more item than an answer lists, if there is one.
 func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
-	queue, _, err := b.Queue(ctx, in.Pattern, client.ReadOptions{})
-	if err != nil {
+	if summary, err = patternSummary(ctx, b, in.Pattern); err != nil {
 		return "", nil, err
-	}
-	if summary = describeCounts(queue); queue.Stuck > 0 {
-		summary += fmt.Sprintf("; %d of the blocked ones cannot run until you call bb_steer", queue.Stuck)
 	}
 	q := &wirepb.ResultsQuery{Pattern: in.Pattern, After: in.After, Unfinished: true, Limit: pageRows + 1}
 	if in.Status != "" {
@@ -197,13 +228,22 @@ func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary 
 	return strings.Join(parts, ", "), items, err
 }
 
-func describeOutcomes(items []*wirepb.ItemResult, in claimsInput) (out lines) {
-	var rows lines
+// outcomeRows describes as many items as fit into an answer.
+func outcomeRows(items []*wirepb.ItemResult, running map[string]*wirepb.AttemptRow) (rows lines) {
 	share := max(previewBytes, pageBytes/escapedSize/max(1, len(items))) // a few results come whole
 	for room := pageBytes; len(rows) < min(len(items), pageRows) && room > 0; {
-		rows = append(rows, describeOutcome(items[len(rows)], share))
-		room -= len(fence.Lines(rows[len(rows)-1]))
+		item := items[len(rows)]
+		row := describeOutcome(item, share)
+		if attempt := running[item.Key]; attempt != nil {
+			row += "\n" + indent(describeAttempt(attempt))
+		}
+		rows, room = append(rows, row), room-len(fence.Lines(row))
 	}
+	return rows
+}
+
+func describeOutcomes(items []*wirepb.ItemResult, running map[string]*wirepb.AttemptRow) (out lines) {
+	rows := outcomeRows(items, running)
 	if len(rows) > 0 {
 		out.add("%s", modeltext.Fence(rows.String()))
 	}
@@ -217,6 +257,10 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	line, text := "- "+item.Key+" "+item.Status.Word(), item.Reason
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
+		if item.ResultGone && item.ResultRef == "" {
+			line += " by " + item.Worker
+			break
+		}
 		line, text = line+fmt.Sprintf(" by %s, result: %s", item.Worker, cmp.Or(item.ResultRef, "none")), textOf(item.Result)
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		line += " by " + item.Worker

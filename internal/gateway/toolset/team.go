@@ -9,6 +9,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/fence"
 	"raftboard/internal/modeltext"
 	wirepb "raftboard/transport/pb"
@@ -44,15 +45,20 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 	}); err != nil {
 		return nil, err
 	}
-	var here, gone lines
+	var failing, here, gone lines
 	for _, row := range who.GetRows() {
+		for _, p := range row.Processes {
+			if p.BackingOff { // also under the caller's own name, which a lead may share with its workers
+				failing.add("- %s on %s %s", row.Name, attempttext.Where(p.Process), attempttext.BackingOff(p))
+			}
+		}
 		if row.Status == "gone" && row.Name != me {
 			gone = append(gone, describeAgent(row))
 		} else if row.Name != me {
 			here = append(here, describeAgent(row))
 		}
 	}
-	if agents := slices.Concat(here, gone); len(agents) > 0 {
+	if agents := slices.Concat(failing, here, gone); len(agents) > 0 {
 		out.add("You are %s. Who else is here:\n%s", me, fencedRows(agents, who.Total > uint64(len(who.Rows))))
 	}
 	if rows := describeLocks(slices.Concat(locks.GetLocks(), locks.GetWaiting())); len(rows) > 0 {
@@ -96,6 +102,15 @@ func describeAgent(row *wirepb.WhoRow) string {
 	}
 	if row.Unread > 0 {
 		line += ", " + counted(uint64(row.Unread), "unread message")
+	}
+	var hosts []string
+	for _, p := range row.Processes {
+		if host := p.Process.GetHost(); host != "" && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	if len(hosts) > 0 {
+		line += ", on " + someOf(hosts, namedPerAgent, 0)
 	}
 	return line
 }

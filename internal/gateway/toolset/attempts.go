@@ -1,0 +1,152 @@
+package toolset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/fence"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+// What an answer shows of a log, of the line about an attempt, and of sums.
+const logBytes, attemptBytes, sumsBytes = 8 << 10, 1200, 500
+
+// showLog is bb_claims with log. It lists the attempts at an item, and shows the end of what one of them printed.
+func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
+	if in.Wait > 0 || in.Since != "" {
+		return nil, badInput("log shows what an item has printed so far, so it takes neither wait nor since")
+	}
+	log, _, err := a.board().Logs(ctx, &wirepb.LogsQuery{Key: in.Log, Generation: in.Generation}, client.ReadOptions{})
+	if err != nil {
+		return nil, err
+	}
+	shown := attempttext.Shown(log)
+	if shown == nil && len(log.Attempts) == 0 {
+		return ok("Nobody has claimed %s yet, so it has no log.", in.Log)
+	}
+	var out, rows lines
+	for _, attempt := range log.Attempts {
+		rows.add("- generation %d: %s", attempt.Generation, describeAttempt(attempt))
+	}
+	if len(log.Sums) > 0 {
+		rows.add("all attempts together: %s", attempttext.Counts(log.Sums))
+	}
+	out.add("The attempts at %s, the newest first:\n%s", in.Log, modeltext.Fence(rows.String()))
+	if shown == nil {
+		return ok("%s\nThe board does not list generation %d.", out, in.Generation)
+	}
+	text, notes := logText(log), attempttext.Caveats(shown)
+	if end := endWithin(text, logBytes); len(end) < len(text) {
+		out.add("The end of the log of generation %d, without the %d bytes before it:\n%s", log.Generation, len(text)-len(end), modeltext.Fence(end))
+	} else if text != "" {
+		out.add("The log of generation %d:\n%s", log.Generation, modeltext.Fence(text))
+	} else if len(notes) == 0 {
+		notes = append(notes, attempttext.Silence(shown))
+	}
+	if len(notes) > 0 {
+		out.add("About generation %d: %s.", log.Generation, attempttext.Join(notes...))
+	}
+	if log.LogsOff {
+		out.add("This board stores no output. Your user can ask an operator to turn on its setting keep_logs.")
+	}
+	if earlier := attempttext.LastToPrint(log); earlier != nil {
+		out.add("For an earlier log, call bb_claims with log %s and generation %d", in.Log, earlier.Generation)
+	}
+	return ok("%s", out)
+}
+
+func logText(log *wirepb.LogsAnswer) string {
+	var text strings.Builder
+	for _, piece := range log.Pieces {
+		if piece.Dropped > 0 {
+			fmt.Fprintf(&text, "\n%s\n", attempttext.Gap(piece))
+		}
+		text.WriteString(piece.Text)
+	}
+	return strings.Trim(text.String(), "\n")
+}
+
+// endWithin returns an end of text that takes at most room bytes in a fence.
+func endWithin(text string, room int) string {
+	for size := room; ; size = size * 3 / 4 {
+		if text = text[runeStart(text, max(0, len(text)-size)):]; len(fence.Lines(text)) <= room {
+			return text
+		}
+	}
+}
+
+// startWithin is endWithin for the start, and marks the cut.
+func startWithin(text string, room int) string {
+	for size := room; ; size = size * 3 / 4 {
+		if start := startOf(text, size); len(fence.Lines(start)) <= room {
+			return start
+		}
+	}
+}
+
+// describeAttempt is one line, which the caller fences.
+func describeAttempt(attempt *wirepb.AttemptRow) string {
+	return startWithin(attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt)), attemptBytes)
+}
+
+// describeSums is a line for a fence, because jobs choose the names of their counts.
+func describeSums(queue *wirepb.QueueAnswer) (out lines) {
+	if len(queue.GetSums()) > 0 {
+		out.add("all attempts together: %s", startOf(attempttext.Counts(queue.Sums), sumsBytes))
+	}
+	return out
+}
+
+// runningAttempts reads what the held ones among the first page of items do, by key.
+func (a *Agent) runningAttempts(ctx context.Context, b *client.Board, in claimsInput, items []*wirepb.ItemResult) (map[string]*wirepb.AttemptRow, error) {
+	var patterns []string
+	for _, item := range items[:min(len(items), pageRows)] {
+		if item.Status == boardpb.ItemStatus_ITEM_STATUS_HELD {
+			patterns = append(patterns, item.Key)
+		}
+	}
+	if len(patterns) > 0 && len(in.Keys) == 0 {
+		patterns = []string{in.Pattern}
+	}
+	pages, running := make([]*wirepb.LeasesAnswer, len(patterns)), map[string]*wirepb.AttemptRow{}
+	err := concurrent.Each(len(patterns), a.atOnce(), func(i int) (err error) {
+		pages[i], _, err = b.Leases(inprocess.Patient(ctx), &wirepb.LeasesQuery{Pattern: patterns[i], After: in.After, Limit: pageRows}, client.ReadOptions{})
+		return err
+	})
+	for _, page := range pages {
+		for _, row := range page.GetLeases() {
+			running[row.Lease.Key] = row.Running
+		}
+	}
+	return running, err
+}
+
+// reportProgress renews the lease first, which also tells a model that has lost it to stop.
+func reportProgress(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (*client.Observation, error) {
+	if len(in.Content) > boardpb.MaxProgressBytes {
+		return nil, badInput("progress is one line of at most %d bytes; the action save stores partial work", boardpb.MaxProgressBytes)
+	}
+	renewed, err := accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault()))
+	if err != nil {
+		return nil, err
+	}
+	res, err := accepted(a.Client.BoardOf(a.Board, h.Incarnation).Report(ctx, &boardpb.AttemptReport{Key: h.Key, Generation: h.Generation, Progress: &in.Content}))
+	switch {
+	case errors.Is(err, client.ErrNotActive):
+		return ok("extended %s, but this cluster is too old to show progress. The lease %s.", h.Key, a.lasts(ctx, h, renewed))
+	case err != nil:
+		return nil, err
+	case len(res.Results) > 0:
+		return nil, &client.Error{Result: res.Results[0]}
+	}
+	return ok("noted your progress on %s. The lease %s.", h.Key, a.lasts(ctx, h, renewed))
+}

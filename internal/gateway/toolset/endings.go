@@ -1,0 +1,262 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+// endingsCursor says which endings a model has seen. The model carries it, so any node can serve the next call.
+// The events do not reach back for ever. So the items that had ended at the first call are listed by key,
+// and only later endings come from the events.
+type endingsCursor struct {
+	board   string // the end of its incarnation
+	rev     uint64
+	sub     uint32 // the last event of rev that was seen, or wholeRev
+	listing bool
+	key     string // the last one that was listed
+}
+
+const wholeRev = math.MaxUint32
+
+func (c endingsCursor) String() string {
+	text := fmt.Sprintf("%s-%d", c.board, c.rev)
+	if c.listing {
+		return text + ":" + c.key
+	}
+	if c.sub != wholeRev {
+		text += fmt.Sprint(".", c.sub)
+	}
+	return text
+}
+
+var cursorForm = regexp.MustCompile(`^(\w*)-(\d{1,19})(?:\.(\d{1,9})|:(\S+))?$`) // constant
+
+// parseCursor reads the argument since, for a board that is at rev.
+func parseCursor(text, incarnation string, rev uint64) (endingsCursor, error) {
+	c := endingsCursor{board: incarnation[max(0, len(incarnation)-6):], rev: rev, sub: wholeRev, listing: true}
+	if strings.EqualFold(text, "start") {
+		return c, nil
+	}
+	parts := cursorForm.FindStringSubmatch(text)
+	if parts != nil {
+		c.rev, _ = strconv.ParseUint(parts[2], 10, 64) // the form bounds it
+		if sub, err := strconv.ParseUint(parts[3], 10, 32); err == nil {
+			c.sub = uint32(sub)
+		}
+		c.listing, c.key = parts[4] != "", parts[4]
+	}
+	if parts == nil || !strings.HasSuffix(incarnation, parts[1]) || c.rev > rev {
+		return c, badInput(`since must be "start", or copied exactly from an earlier answer of this board`)
+	}
+	return c, nil
+}
+
+// endings is a page of ended items.
+type endings struct {
+	items   []*wirepb.ItemResult
+	cursors []endingsCursor // behind each item
+	next    endingsCursor   // behind the page
+	more    bool            // further items may have ended
+	running bool            // an item could still end before the page was read
+}
+
+func (e *endings) add(item *wirepb.ItemResult, behind endingsCursor) {
+	e.items, e.cursors = append(e.items, item), append(e.cursors, behind)
+}
+
+// endingStatuses is a constant: the status in which each kind of ending leaves its item.
+var endingStatuses = map[boardpb.Kind]boardpb.ItemStatus{
+	boardpb.Kind_KIND_COMPLETE: boardpb.ItemStatus_ITEM_STATUS_DONE,
+	boardpb.Kind_KIND_PARK:     boardpb.ItemStatus_ITEM_STATUS_PARKED,
+	boardpb.Kind_KIND_CANCEL:   boardpb.ItemStatus_ITEM_STATUS_CANCELLED,
+}
+
+// endingsReader reads the endings that one call asks for.
+type endingsReader struct {
+	b     *client.Board
+	in    claimsInput
+	kinds []boardpb.Kind
+}
+
+// showEndings is bb_claims with since. It shows each ending once, and can wait for the next.
+func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
+	r := endingsReader{b: a.board(), in: in}
+	for kind, status := range endingStatuses {
+		if in.Status == "" || in.Status == status.Word() {
+			r.kinds = append(r.kinds, kind)
+		}
+	}
+	if len(r.kinds) == 0 || in.After != "" {
+		return nil, badInput("since shows the items that have ended, so it takes no after, and no status but done, parked or cancelled")
+	}
+	_, now, err := r.b.Queue(ctx, in.awaited()[0], client.ReadOptions{})
+	if err != nil {
+		return nil, err
+	}
+	var page endings
+	if page.next, err = parseCursor(in.Since, r.b.Incarnation(), now.Rev); err != nil {
+		return nil, err
+	}
+	look := func(ctx context.Context) (over bool, err error) {
+		running, err := a.stillRunning(ctx, r.b, in.awaited(), false)
+		if err != nil {
+			return false, err
+		}
+		got, err := r.read(inprocess.Patient(ctx), page.next)
+		if got.running = len(running) > 0; err == nil {
+			page = got
+		}
+		return len(page.items) > 0 || !page.running, err
+	}
+	over, err := look(ctx)
+	if err == nil && !over {
+		err = awaitItems(ctx, r.b, in, look)
+	}
+	if errors.Is(err, client.ErrCompacted) {
+		return &client.Observation{Outcome: "compacted", Text: "compacted: the board no longer knows what has ended since then. " +
+			"Call bb_claims with since start, which also repeats what you have seen"}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	summary, err := r.summary(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return page.describe(summary, in), nil
+}
+
+func (e endings) describe(summary string, in claimsInput) *client.Observation {
+	outcome, out, rows := "ok", lines{summary}, outcomeRows(e.items, nil)
+	switch {
+	case len(rows) > 0:
+		out.add("%s", modeltext.Fence(rows.String()))
+	case e.running && in.Wait > 0:
+		outcome, out[0] = "timeout", "timeout: nothing more has ended. "+summary
+	default:
+		out.add("Nothing more has ended.")
+	}
+	if len(rows) < len(e.items) {
+		e.next, e.more = e.cursors[len(rows)-1], true
+	}
+	step := "You have seen every ending, and no item can still end by itself. If you post or retry some"
+	if e.more {
+		step = "For more"
+	} else if e.running {
+		step = "For the next ending"
+	}
+	out.add("%s, call bb_claims with the same items, wait and since %s", step, e.next)
+	return &client.Observation{Outcome: outcome, Text: out.String()}
+}
+
+func (r endingsReader) summary(ctx context.Context) (string, error) {
+	if len(r.in.Keys) == 0 {
+		return patternSummary(ctx, r.b, r.in.Pattern)
+	}
+	summary, _, err := keyOutcomes(ctx, r.b, r.in)
+	return summary, err
+}
+
+// read returns the next page, which is empty only if nothing has ended behind the cursor.
+func (r endingsReader) read(ctx context.Context, from endingsCursor) (page endings, err error) {
+	for page = (endings{next: from, more: true}); err == nil && page.more && len(page.items) < pageRows; {
+		if page.next.listing {
+			err = r.addListed(ctx, &page)
+		} else {
+			err = r.addLater(ctx, &page)
+		}
+	}
+	return page, err
+}
+
+// addListed adds items that had ended at the first call.
+func (r endingsReader) addListed(ctx context.Context, page *endings) error {
+	items, next, err := r.itemsAfter(ctx, page.next.key)
+	items = slices.DeleteFunc(items, func(item *wirepb.ItemResult) bool {
+		return !slices.ContainsFunc(r.kinds, func(kind boardpb.Kind) bool { return endingStatuses[kind] == item.Status })
+	})
+	endedLater := map[string]bool{} // the events will bring these
+	for at, more := page.next, len(items) > 0; more && err == nil; {
+		var events []*boardpb.Event
+		events, more, err = r.events(ctx, &at, keysPerRead)
+		for _, e := range events {
+			endedLater[e.Key] = true
+		}
+	}
+	for _, item := range items {
+		if page.next.key = item.Key; !endedLater[item.Key] {
+			page.add(item, page.next)
+		}
+	}
+	page.next.listing, page.next.key = next != "", next
+	return err
+}
+
+func (r endingsReader) itemsAfter(ctx context.Context, key string) (items []*wirepb.ItemResult, next string, err error) {
+	if len(r.in.Keys) > 0 {
+		_, items, err = keyOutcomes(ctx, r.b, claimsInput{Keys: r.in.Keys, After: key})
+		return items, "", err
+	}
+	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: keysPerRead}, client.ReadOptions{})
+	return page.GetItems(), page.GetNext(), err
+}
+
+// addLater adds items that have ended since the first call.
+func (r endingsReader) addLater(ctx context.Context, page *endings) error {
+	limit := uint32(pageRows)
+	if len(r.in.Keys) > 0 { // most events may be of other items
+		limit = keysPerRead
+	}
+	events, more, err := r.events(ctx, &page.next, limit)
+	if page.more = more; err != nil {
+		return err
+	}
+	var keys []string
+	for _, e := range events {
+		keys = append(keys, e.Key)
+	}
+	found, err := itemsByKey(ctx, r.b, keys)
+	for _, e := range events {
+		item, status := found[e.Key], endingStatuses[e.Kind]
+		if item.GetStatus() != status || item.Generation != e.Generation || e.Kind == boardpb.Kind_KIND_COMPLETE && item.DoneWallMs != e.WallMs {
+			item = &wirepb.ItemResult{Key: e.Key, Status: status, Worker: cmp.Or(e.Holder, e.Author), ResultGone: true,
+				Reason: "It has been retried or removed since."}
+		}
+		page.add(item, endingsCursor{board: page.next.board, rev: e.Rev, sub: e.Sub})
+	}
+	return err
+}
+
+// events reads a page of endings, and moves the cursor behind it.
+func (r endingsReader) events(ctx context.Context, at *endingsCursor, limit uint32) (events []*boardpb.Event, more bool, err error) {
+	q := &wirepb.EventsQuery{AfterRev: at.rev, AfterSub: at.sub, AfterWholeRev: at.sub == wholeRev, Kinds: r.kinds, Patterns: []string{r.in.Pattern}, Limit: limit}
+	page, _, err := r.b.Events(ctx, q, client.ReadOptions{})
+	if errors.Is(err, client.ErrForbidden) && len(r.in.Keys) > 0 { // the token reaches only some keys
+		q.Patterns = r.in.Keys
+		page, _, err = r.b.Events(ctx, q, client.ReadOptions{})
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	at.rev, at.sub = page.LastRev, wholeRev
+	if n := len(page.Events); page.HasMore && n > 0 { // the page may end within a rev
+		at.rev, at.sub = page.Events[n-1].Rev, page.Events[n-1].Sub
+	}
+	return slices.DeleteFunc(page.Events, func(e *boardpb.Event) bool {
+		_, named := slices.BinarySearch(r.in.Keys, e.Key)
+		return len(r.in.Keys) > 0 && !named
+	}), page.HasMore, nil
+}
