@@ -70,7 +70,7 @@ func lines() map[string]string {
 		"node demote": "node demote n", "node step-down": "node step-down", "node settings": "node settings grace=1s",
 		"snapshot save": "snapshot save s.snap", "snapshot restore": "snapshot restore s.snap --yes", "board import": "board import x.jsonl --yes",
 		"token create": "token create w1", "token list": "token list", "token revoke": "token revoke abcdefgh", "token whoami": "token whoami",
-		"invite": "invite w1",
+		"invite": "invite w1", "logs": "logs claims/a",
 	}
 }
 

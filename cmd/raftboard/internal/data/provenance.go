@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -197,10 +198,29 @@ raftboard why claims/later`,
 				}
 				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.console.WhyCommand(r))
 			}
+			a.addReported(view.Table, args[0], answer)
 			defer a.console.SayRev(read.Rev)
 			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.console.WhyCommand), "rows")
 			return a.console.Out.Print(view)
 		})})
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+// addReported adds rows to the table of why for what the item's jobs have printed and counted.
+func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer) {
+	running := answer.GetRunning()
+	if progress := attempttext.Join(running.GetProgress(), attempttext.Counts(running.GetCounts())); progress != "" {
+		t.Row("progress", running.Worker, progress, render.Time(running.ProgressWallMs))
+	}
+	if running != nil && running.QuietMs != nil {
+		about := render.Duration(*running.QuietMs) + " ago"
+		if running.LastLine != "" {
+			about += ": " + running.LastLine
+		}
+		t.Row("printed", running.Worker, about, "", "", a.console.Hint("{logs $key -f}", key))
+	}
+	if len(answer.GetSums()) > 0 {
+		t.Row("counted", "", attempttext.Counts(answer.Sums)+" in all attempts")
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
@@ -23,7 +24,8 @@ func (a *app) listCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "list [PATTERN]", Short: "List the queues with their rules, and count their items",
 		Long: `There is a row for each leased namespace and each rule, so an item can count in several rows. With a
 pattern, there is a row for it and for each rule that overlaps it. -o wide adds who changed a rule and
-when. -o name and -o jsonl print only the rules.`,
+when. -o name and -o jsonl print only the rules. The note of a namespace, or of the pattern, adds up
+what its jobs have counted, in failed attempts too.`,
 		Example: `raftboard queue list
 raftboard queue list 'claims/eval-*'`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -55,20 +57,22 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 		heads = append(heads, strings.ToUpper(word))
 	}
 	view := render.View{Table: &render.Table{Columns: render.Cols(append(heads, "+BY", "+CHANGED", "NOTE")...), Empty: "the board has no leased namespace"}}
-	queues := []jsonform.Object{}
+	queues, sums := []jsonform.Object{}, map[string]string{}
 	for _, p := range patterns {
-		queue, read, err := b.Queue(ctx, p, a.remote.Reading())
+		queue, read, err := b.QueueWithSums(ctx, p, a.remote.Reading())
 		if err != nil {
 			return cli.Refused(err)
 		}
-		rev, queues = max(rev, read.Rev), append(queues, jsonform.Obj("pattern", p, "counts", jsonform.Counts(queue.GetCounts())))
+		o := jsonform.Obj("pattern", p, "counts", jsonform.Counts(queue.GetCounts()))
+		o.AddSet("sums", jsonform.Sums(queue.GetSums()))
+		rev, queues, sums[p] = max(rev, read.Rev), append(queues, o), attempttext.Counts(queue.GetSums())
 		if ruleOf(rules, p) == nil {
-			view.Table.Rows = append(view.Table.Rows, queueRow(p, &wirepb.RuleRow{Counts: queue.GetCounts()}))
+			view.Table.Rows = append(view.Table.Rows, queueRow(p, &wirepb.RuleRow{Counts: queue.GetCounts()}, sums[p]))
 		}
 	}
 	for _, row := range rules {
 		view.Names = append(view.Names, row.GetRule().GetPattern())
-		view.Table.Rows = append(view.Table.Rows, queueRow(row.GetRule().GetPattern(), row))
+		view.Table.Rows = append(view.Table.Rows, queueRow(row.GetRule().GetPattern(), row, sums[row.GetRule().GetPattern()]))
 	}
 	slices.SortFunc(view.Table.Rows, func(x, y []render.Cell) int { return strings.Compare(x[0].Text, y[0].Text) })
 	view.SetList(append(jsonform.Rules(rev, rules), jsonform.Obj("queues", queues)...), "rules")
@@ -93,7 +97,7 @@ func ruleOf(rows []*wirepb.RuleRow, pattern string) *wirepb.RuleRow {
 	return nil
 }
 
-func queueRow(pattern string, row *wirepb.RuleRow) []render.Cell {
+func queueRow(pattern string, row *wirepb.RuleRow, sums string) []render.Cell {
 	rule := row.GetRule()
 	says := render.Cell{Text: describeRule(rule)}
 	if rule.GetPaused() {
@@ -105,7 +109,7 @@ func queueRow(pattern string, row *wirepb.RuleRow) []render.Cell {
 	}
 	note := map[string]string{"running_limit": "at its running limit", "rate_limit": "at its rate limit"}[row.GetHoldsBack()]
 	return append(cells, render.Cell{Text: rule.GetAuthor()}, render.Cell{Text: render.Time(rule.GetWallMs())},
-		render.Cell{Text: joinSet("; ", note, rule.GetReason())})
+		render.Cell{Text: joinSet("; ", note, rule.GetReason(), sums)})
 }
 
 // describeRule lists all that a rule says: "paused, open, 4 at once".

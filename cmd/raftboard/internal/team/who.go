@@ -3,6 +3,7 @@ package team
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -21,7 +24,10 @@ func (a *app) whoCommand() *cobra.Command {
 	var limit uint32
 	c := cli.Leaf(cli.Verb{Use: "who", Short: "List who is on the board, and what each one does",
 		Long: `A name is asking (it has an open question to a person), working (it holds an item or a lock),
-waiting (for an item or a lock), idle, or gone (it left or fell silent within the last hour).`,
+waiting (for an item or a lock), idle, or gone (it left or fell silent within the last hour).
+
+A second table has the processes of workers and agents: where each runs, its first few items, and
+whether it backs off after a series of failures. --no-headers leaves that table out.`,
 		Example: `raftboard lock docs --as writer
 raftboard who`,
 		Args: cobra.NoArgs,
@@ -60,7 +66,39 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 	if shown := uint64(len(answer.GetRows())); shown < answer.GetTotal() {
 		defer a.console.Warn("these are the %d of %d names that were seen last", shown, answer.GetTotal())
 	}
-	return a.console.Out.Print(view)
+	out, processes := a.console.Out, processTable(answer.GetRows())
+	if err := out.Print(view); err != nil || out.Machine() || out.NoHeaders || len(processes.Rows) == 0 {
+		return err
+	}
+	return out.Print(render.View{Table: processes})
+}
+
+// processTable has a row for each running attempt, and for each process that backs off or has no such row.
+func processTable(names []*wirepb.WhoRow) *render.Table {
+	t := &render.Table{Title: "\nProcesses:", Columns: slices.Concat(render.Cols("NAME"), cli.ProcessColumns(), render.Cols("AGE", "ITEM", "NOTE"))}
+	for _, name := range names {
+		add := func(p *boardpb.Process, running *wirepb.AttemptRow, age string, note render.Cell) {
+			t.Rows = append(t.Rows, slices.Concat([]render.Cell{{Text: name.Name}}, cli.ProcessCells(p, running),
+				[]render.Cell{{Text: age}, {Text: running.GetKey()}, note}))
+		}
+		var note render.Cell
+		if name.Held > uint64(len(name.Items)) { // so a process without a row may well be at work
+			note.Text = "claims lists any items of this one"
+		}
+		for _, row := range name.Processes {
+			if row.BackingOff {
+				add(row.Process, nil, "", render.Cell{Text: attempttext.BackingOff(row), Style: render.Bad})
+			} else if !slices.ContainsFunc(name.Running, func(running *wirepb.AttemptRow) bool {
+				return running.Process.GetHost() == row.Process.GetHost() && running.Process.GetPid() == row.Process.GetPid()
+			}) {
+				add(row.Process, nil, "", note)
+			}
+		}
+		for _, running := range name.Running {
+			add(running.Process, running, render.Duration(running.RanMs), render.Cell{Text: attempttext.Latest(running)})
+		}
+	}
+	return t
 }
 
 // completeNames offers those who are on the board, also as the last name of a list with commas.

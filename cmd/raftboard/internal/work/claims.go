@@ -18,6 +18,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -35,7 +36,8 @@ func (a *app) claimsCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "claims [PATTERN]", Short: "List who holds which items, and for how much longer",
 		Long: `Without flags it lists held and parked items, and leases that ran out. It only counts the
-items that are unclaimed or cancelled.`,
+items that are unclaimed or cancelled. For a worker's item it also shows the host, the progress and
+the last line. AGE is the time since the attempt began, and QUIET the time since it last printed.`,
 		Example: `raftboard claims
 raftboard claims 'claims/**' --all`,
 		Args: cobra.MaximumNArgs(1),
@@ -189,6 +191,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	if more {
 		a.console.Warn("more leases: a larger --limit shows them")
 	}
+	addProcesses(view.Table, rows)
 	view.SetList(jsonform.Claims(rev, rows, more), "claims")
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
 		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // a screen of its own each second
@@ -200,6 +203,18 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		return err
 	}
 	return a.console.Out.Print(render.View{Text: countsLine(counts)})
+}
+
+// addProcesses puts further columns before the notes, if the board knows where any of the items runs.
+func addProcesses(t *render.Table, rows []*wirepb.LeaseRow) {
+	if !slices.ContainsFunc(rows, func(row *wirepb.LeaseRow) bool { return row.Running != nil }) {
+		return
+	}
+	notes := len(t.Columns) - 1
+	t.Columns = slices.Insert(t.Columns, notes, cli.ProcessColumns()...)
+	for i, row := range rows {
+		t.Rows[i] = slices.Insert(t.Rows[i], notes, cli.ProcessCells(row.Running.GetProcess(), row.Running)...)
+	}
 }
 
 // countsLine sums up items by their status.
@@ -289,7 +304,7 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
 	}
-	note = joinNotes(note, steeringNote(row, now), partialNote(l))
+	note = joinNotes(note, steeringNote(row, now), partialNote(l), attempttext.Latest(row.GetRunning()))
 	ageText := ""
 	if age > 0 || word.Text == "held" {
 		ageText = render.Duration(max(age, 0))
