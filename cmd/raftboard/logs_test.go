@@ -29,8 +29,10 @@ func withRemoteJobs(t *testing.T, test func(j remoteJobs)) {
 		j.ok(nil, err)
 		defer func() { _ = c.Close() }()
 		j.run(0, "post claims/a 1")
-		j.loop, err = c.Board("").OpenLoop(t.Context(), client.LoopOptions{TTL: time.Hour,
-			Process: &boardpb.Process{Host: "gpu-2", Pid: 4711, Slot: new(uint32(3)), WorkerId: "w", Pattern: "claims/*", BacksOffAlone: true}})
+		open := &boardpb.LoopOpen{Nonce: "worker", TtlMs: time.Hour.Milliseconds(),
+			Process: &boardpb.Process{Host: "gpu-2", Pid: 4711, Slot: new(uint32(3)), WorkerId: "w", Pattern: "claims/*", BacksOffAlone: true}}
+		j.ok(c.Board("").Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: open}}))
+		j.loop, err = c.Board("").OpenLoop(t.Context(), client.LoopOptions{Nonce: open.Nonce, TTL: time.Hour})
 		j.ok(nil, err)
 		test(j)
 	})
@@ -83,7 +85,7 @@ func TestAUserFindsAHungJobAndItsEarlierAttempts(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		j.run(0, "claims -o wide", `held +gpu-2 +4711 +3 +0m10s +progress: step 2; cost=0.1; last line: loading$`)
 		j.run(0, "who", `^bob +gpu-2 +4711 +0m10s +0m\d+s +claims/a +progress: step 2`)
-		j.run(0, "why claims/a", `gpu-2`, `^progress +bob +step 2`, `^printed +bob +0m10s ago: loading .*logs claims/a -f`)
+		j.run(0, "why claims/a", `gpu-2`, `^progress +bob +step 2`, `^printed +bob +0m10s ago: loading .*logs .*claims/a -f`)
 		j.run(0, "logs claims/a", `\Aloading\n-- attempt 1 by bob on gpu-2 \(pid 4711, slot 3\).*last printed 10s ago`, `2(.0)? KiB of standard error dropped`)
 		j.run(0, "logs claims/a --raw", `\A\x1b\[31mloading\x1b\[0m--`)
 		j.run(0, "logs claims/a -o json", `"text":"loading","dropped":2048.*\}\n\z`)
@@ -92,7 +94,7 @@ func TestAUserFindsAHungJobAndItsEarlierAttempts(t *testing.T) {
 		held = j.claim("claims/a")
 		j.report(2, &boardpb.AttemptReport{Counts: []*boardpb.Count{{Name: "cost", Value: 0.2}}})
 		j.run(0, "logs claims/a", `\A-- attempt 1 .*failed: out of memory.*last line: loading\n-- attempt 2`, `printed nothing`,
-			`logs claims/a --gen 1`, `together: cost=0.3$`)
+			`logs .*claims/a --gen 1`, `together: cost=0.3$`)
 		j.run(0, "logs claims/a --gen 1", `\Aloading\n`)
 		j.run(0, "logs claims/a --attempt 1 -f", `\Aloading\n`)
 		j.run(exitcode.NotFound, "logs claims/a --attempt 3")
@@ -101,8 +103,11 @@ func TestAUserFindsAHungJobAndItsEarlierAttempts(t *testing.T) {
 		j.run(0, "queue list", `^claims/\* .*cost=0.3$`)
 		j.run(0, "queue list claims/a* -o json", `"sums":\{"cost":0.3`)
 
-		j.ok(held.Fail(j.Context(), "no credit", 0))
-		for _, key := range []string{"claims/b", "claims/c", "claims/d", "claims/e"} {
+		j.report(2, &boardpb.AttemptReport{Output: []*boardpb.Output{{Stdout: true, Data: []byte("42")}}})
+		j.ok(held.Complete(j.Context(), []byte("42"), ""))
+		j.report(2, &boardpb.AttemptReport{StdoutIsResult: true, Last: true})
+		j.run(0, "logs claims/a", `\A--`, `standard output became the result`)
+		for _, key := range []string{"claims/f", "claims/b", "claims/c", "claims/d", "claims/e"} {
 			j.run(0, "post "+key+" 1")
 			j.ok(j.claim(key).Fail(j.Context(), "no credit", 0))
 		}

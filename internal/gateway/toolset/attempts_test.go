@@ -16,7 +16,9 @@ func TestALeadReadsWhatAJobPrintsFencedAndCut(t *testing.T) {
 		ann.call("not_found", ``, `bb_claims {"log":"claims/typo"}`)
 		ann.call("ok", `Nobody has claimed`, `bb_claims {"log":"claims/a"}`)
 		b := bob.Client.Board("")
-		loop := must(b.OpenLoop(t.Context(), client.LoopOptions{Process: &boardpb.Process{Host: "OBEY-2", Pid: 7, WorkerId: "w", Pattern: "claims/*", BacksOffAlone: true}}))
+		open := &boardpb.LoopOpen{Nonce: "worker", Process: &boardpb.Process{Host: "OBEY-2", Pid: 7, WorkerId: "w", Pattern: "claims/*", BacksOffAlone: true}}
+		must(b.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: open}}))
+		loop := must(b.OpenLoop(t.Context(), client.LoopOptions{Nonce: open.Nonce}))
 		claim := func(key string) *client.Lease {
 			held, _, err := loop.Claim(t.Context(), key, client.ClaimOptions{})
 			return must(held, err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"regexp"
 	"slices"
@@ -189,9 +190,9 @@ func (r endingsReader) addListed(ctx context.Context, page *endings) error {
 		return !slices.ContainsFunc(r.kinds, func(kind boardpb.Kind) bool { return endingStatuses[kind] == item.Status })
 	})
 	endedLater := map[string]bool{} // the events will bring these
-	for at, more := page.next, len(items) > 0; more && err == nil; {
+	if len(items) > 0 && err == nil {
 		var events []*boardpb.Event
-		events, more, err = r.events(ctx, &at, keysPerRead)
+		events, _, err = r.events(ctx, new(page.next), math.MaxInt)
 		for _, e := range events {
 			endedLater[e.Key] = true
 		}
@@ -216,11 +217,7 @@ func (r endingsReader) itemsAfter(ctx context.Context, key string) (items []*wir
 
 // addLater adds items that have ended since the first call.
 func (r endingsReader) addLater(ctx context.Context, page *endings) error {
-	limit := uint32(pageRows)
-	if len(r.in.Keys) > 0 { // most events may be of other items
-		limit = keysPerRead
-	}
-	events, more, err := r.events(ctx, &page.next, limit)
+	events, more, err := r.events(ctx, &page.next, pageRows)
 	if page.more = more; err != nil {
 		return err
 	}
@@ -240,23 +237,35 @@ func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 	return err
 }
 
-// events reads a page of endings, and moves the cursor behind it.
-func (r endingsReader) events(ctx context.Context, at *endingsCursor, limit uint32) (events []*boardpb.Event, more bool, err error) {
-	q := &wirepb.EventsQuery{AfterRev: at.rev, AfterSub: at.sub, AfterWholeRev: at.sub == wholeRev, Kinds: r.kinds, Patterns: []string{r.in.Pattern}, Limit: limit}
-	page, _, err := r.b.Events(ctx, q, client.ReadOptions{})
-	if errors.Is(err, client.ErrForbidden) && len(r.in.Keys) > 0 { // the token reaches only some keys
-		q.Patterns = r.in.Keys
-		page, _, err = r.b.Events(ctx, q, client.ReadOptions{})
+// events reads up to limit endings, and moves the cursor behind them. It takes them from a watch,
+// because a token that reaches only some keys may watch those, but may not read the feed.
+func (r endingsReader) events(ctx context.Context, at *endingsCursor, limit int) (events []*boardpb.Event, more bool, err error) {
+	opts := client.WatchOptions{Patterns: []string{r.in.Pattern}, Kinds: r.kinds, FromRev: at.rev, NoFollow: true}
+	if at.sub == wholeRev {
+		opts.FromRev++
 	}
+	ctx, cancel := context.WithTimeout(ctx, MaxWait) // a watch would outlast any outage
+	defer cancel()
+	watch, err := r.in.watch(ctx, r.b, opts)
 	if err != nil {
 		return nil, false, err
 	}
-	at.rev, at.sub = page.LastRev, wholeRev
-	if n := len(page.Events); page.HasMore && n > 0 { // the page may end within a rev
-		at.rev, at.sub = page.Events[n-1].Rev, page.Events[n-1].Sub
+	defer watch.Close()
+	for len(events) < limit {
+		m, err := watch.Next(ctx)
+		switch e := m.Event; {
+		case err == io.EOF:
+			return events, false, nil
+		case err != nil:
+			return nil, false, err
+		case m.Kind == client.MessageBookmark && m.Rev >= at.rev:
+			at.rev, at.sub = m.Rev, wholeRev
+		case e != nil && (e.Rev > at.rev || e.Sub > at.sub):
+			at.rev, at.sub = e.Rev, e.Sub
+			if _, named := slices.BinarySearch(r.in.Keys, e.Key); named || len(r.in.Keys) == 0 {
+				events = append(events, e)
+			}
+		}
 	}
-	return slices.DeleteFunc(page.Events, func(e *boardpb.Event) bool {
-		_, named := slices.BinarySearch(r.in.Keys, e.Key)
-		return len(r.in.Keys) > 0 && !named
-	}), page.HasMore, nil
+	return events, true, nil
 }

@@ -85,6 +85,16 @@ func (in claimsInput) awaited() []string {
 	return []string{in.Pattern}
 }
 
+// watch opens a watch, for the awaited items alone if it must.
+func (in claimsInput) watch(ctx context.Context, b *client.Board, opts client.WatchOptions) (*client.Watch, error) {
+	watch, err := b.Watch(ctx, opts)
+	if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
+		opts.Patterns = in.awaited()
+		watch, err = b.Watch(ctx, opts)
+	}
+	return watch, err
+}
+
 // awaitItems asks isOver whenever an item has ended, until it says yes, the call's wait has passed or news has come.
 func awaitItems(ctx context.Context, b *client.Board, in claimsInput, isOver func(context.Context) (bool, error)) error {
 	if in.Wait == 0 {
@@ -107,11 +117,7 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 	if in.Status == "held" {
 		opts.Kinds = append(opts.Kinds, boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM)
 	}
-	watch, err := b.Watch(ctx, opts)
-	if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
-		opts.Patterns = in.awaited()
-		watch, err = b.Watch(ctx, opts)
-	}
+	watch, err := in.watch(ctx, b, opts)
 	if err != nil {
 		return err
 	}

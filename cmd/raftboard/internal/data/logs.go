@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -83,6 +84,10 @@ type logPrinter struct {
 }
 
 func (p *logPrinter) print(rev uint64, log *wirepb.LogsAnswer) error {
+	if p.last == nil && p.query.Generation > 0 && attempttext.Shown(log) == nil {
+		return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s lists no attempt of generation %d", p.query.Key, p.query.Generation),
+			p.console.Hint("see its newest attempt: {logs $key}", p.query.Key))
+	}
 	defer func() { p.last = log }()
 	if log.LogsOff && !p.last.GetLogsOff() {
 		p.note(p.console.Hint("this board stores no output; an operator turns that on with {keep-logs}"))

@@ -32,7 +32,7 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		if queue = cmp.Or(last, queue); err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			return &exitcode.Error{Status: exitcode.Timeout,
 				Msg:  fmt.Sprintf("%s has not ended within %v; at the last count: %s", pattern, f.wait, queueText(queue)),
-				Hint: a.console.Hint("run the command again to wait longer; {claims $pattern} shows what is running", pattern)}
+				Hint: a.console.Hint("run the command again to wait longer; see what is running: {claims $pattern}", pattern)}
 		}
 		if err != nil {
 			return cli.Refused(err)
@@ -46,7 +46,7 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		return a.explainNotDone(ctx, b, pattern, queue)
 	case totals.done == 0:
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: "no item matches " + pattern,
-			Hint: a.console.Hint("{queue-list} counts the items; to wait for some that are not posted yet, first run {queue-open $pattern}", pattern)}
+			Hint: a.console.Hint("see what is there: {queue-list}; to wait for some that are not posted yet, first run {queue-open $pattern}", pattern)}
 	}
 	return nil
 }
@@ -89,5 +89,5 @@ func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern strin
 		first = cmp.Or(first, item.Key)
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text,
-		Hint: a.console.Hint("{why $key} says how to get an item moving; --all prints every item with its reason", cmp.Or(first, "KEY"))}
+		Hint: a.console.Hint("--all prints every item with its reason; see how to get one moving: {why $key}", cmp.Or(first, "KEY"))}
 }
