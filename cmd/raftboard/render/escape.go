@@ -1,6 +1,7 @@
 package render
 
 import (
+	"encoding/hex"
 	"fmt"
 	"io"
 	"slices"
@@ -24,7 +25,7 @@ func risky(r rune) bool {
 }
 
 // Safe escapes what a terminal could act on, visibly and, inside JSON strings, without loss.
-func Safe(s string) string { return string(appendSafe(nil, []byte(s), nil)) }
+func Safe(s string) string { return string(appendSafe(make([]byte, 0, len(s)), []byte(s), nil)) }
 
 // appendSafe escapes src; runes of keep pass.
 func appendSafe(dst, src []byte, keep []rune) []byte {
@@ -32,7 +33,7 @@ func appendSafe(dst, src []byte, keep []rune) []byte {
 		r, size := utf8.DecodeRune(src)
 		switch {
 		case r == utf8.RuneError && size <= 1:
-			dst = fmt.Appendf(dst, `\x%02x`, src[0])
+			dst = hex.AppendEncode(append(dst, `\x`...), src[:1])
 			size = 1
 		case slices.Contains(keep, r) || !risky(r):
 			dst = append(dst, src[:size]...)
@@ -40,7 +41,7 @@ func appendSafe(dst, src []byte, keep []rune) []byte {
 			r -= 0x10000
 			dst = fmt.Appendf(dst, `\u%04x\u%04x`, 0xd800+(r>>10), 0xdc00+(r&0x3ff))
 		default:
-			dst = fmt.Appendf(dst, `\u%04x`, r)
+			dst = hex.AppendEncode(append(dst, `\u`...), []byte{byte(r >> 8), byte(r)})
 		}
 		src = src[size:]
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,21 +12,40 @@ import (
 	"syscall"
 
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/profile"
 )
 
-// CommandStopped ends the explanation of why a child did not run to its end.
-const CommandStopped = "; the command was stopped"
+// impliedNameVariable repeats RAFTBOARD_AS if that only tells a command whose credential it has. Such a name is
+// not stated to the nodes, which would refuse it beside another credential.
+const impliedNameVariable = "RAFTBOARD_AS_IMPLIED"
+
+// LearnName finds out whose credential this is, for ConnectionEnv. The caller has connected.
+func (rem *Remote) LearnName(ctx context.Context) error {
+	g := rem.g
+	if g.As != "" || !g.HasCredential() {
+		return nil
+	}
+	if g.login.token {
+		g.impliedName = g.login.profile.Principal
+		return nil
+	}
+	name, err := rem.Me(ctx)
+	if state.CheckName(name) == "" { // that of a node's certificate is reserved, so curl could not state it
+		g.impliedName = name
+	}
+	return err
+}
 
 // ConnectionEnv lets another process reach the same board under the same name. It spells out what the profile gave, and
 // turns profiles off, so that a later login or switch cannot send a worker's commands to another cluster.
 func (g *Globals) ConnectionEnv() []string {
-	as := g.As
+	as := cmp.Or(g.As, g.impliedName)
 	if as == "" && !g.HasCredential() { // HTTP does not know the system's user
 		as, _ = g.WhoAmI() // the connection has checked it
 	}
-	env := append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as,
+	env := append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as, impliedNameVariable+"="+g.impliedName,
 		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","), profile.Variable+"="+profile.None, g.pinEnv())
 	if urls := g.ProfileURLs(); urls != "" && Getenv("RAFTBOARD_URL") == "" || g.HasStrayURL() {
 		env = append(env, "RAFTBOARD_URL="+urls)

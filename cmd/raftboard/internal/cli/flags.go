@@ -44,11 +44,12 @@ type Globals struct {
 	Execution   string // only the reading commands have this flag
 	DataDir     string // and only some commands for operators have this one
 
-	flags    *pflag.FlagSet  // the global ones
-	typed    map[string]bool // the flags on the command line
-	signedIn bool
-	login    login
-	ownNode  transport.LocalAccess // of --data-dir
+	flags       *pflag.FlagSet  // the global ones
+	typed       map[string]bool // the flags on the command line
+	impliedName string          // see LearnName
+	signedIn    bool
+	login       login
+	ownNode     transport.LocalAccess // of --data-dir
 
 	dataDirFlag *pflag.Flag // serve and others have a flag of their own with that name
 
@@ -123,6 +124,9 @@ func readEnv(fs *pflag.FlagSet) error {
 		variable := VariableOf(f)
 		value := Getenv(variable)
 		if err != nil || f.Changed || variable == "" || value == "" || tokenGiven && f.Name == "token-file" {
+			return
+		}
+		if f.Name == "as" && value == Getenv(impliedNameVariable) {
 			return
 		}
 		if e := fs.Set(f.Name, value); e != nil {

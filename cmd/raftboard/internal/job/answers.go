@@ -35,8 +35,10 @@ const (
 
 // answers reads the JSON Lines that the command of a batch prints. It holds one line, and one answer for each item.
 type answers struct {
-	items map[string]*answered
-	log   *errorLog // for the lines that answer nothing
+	items    map[string]*answered
+	warnings *lineWriter
+	others   *stream // the lines that answer nothing; answers reach the board as results and reasons
+	mask     Mask
 
 	line     []byte
 	overlong bool
@@ -51,8 +53,9 @@ type answered struct {
 	flaw    string // of the first line that names the item and does not answer
 }
 
-func newAnswers(keys []string, log func(string)) *answers {
-	a := &answers{items: make(map[string]*answered, len(keys)), log: &errorLog{log: log}}
+func newAnswers(keys []string, log Log) *answers {
+	a := &answers{items: make(map[string]*answered, len(keys)), warnings: &lineWriter{show: log.Show},
+		others: newStream(nil, log.Stdout), mask: log.Mask}
 	for _, key := range keys {
 		a.items[key] = &answered{}
 	}
@@ -72,6 +75,7 @@ func (a *answers) Write(p []byte) (int, error) {
 
 // endLine takes the line that has gathered. The last one needs no newline.
 func (a *answers) endLine() {
+	printed := a.line
 	line, overlong := bytes.TrimSpace(bytes.TrimPrefix(a.line, []byte("\ufeff"))), a.overlong
 	a.line, a.overlong = a.line[:0], false
 	if a.number++; len(line) == 0 && !overlong {
@@ -98,10 +102,11 @@ func (a *answers) endLine() {
 	case item == nil:
 		flaw = "has a key that is not in this batch"
 	default:
-		answer, flaw = answerOf(fields)
+		answer, flaw = answerOf(fields, a.mask)
 	}
 	switch {
 	case answer == nil:
+		_, _ = a.others.Write(printed) // it cannot fail
 		a.reject(item, flaw, line)
 	case item.Answer == nil:
 		item.Answer, item.line = answer, a.number
@@ -125,7 +130,7 @@ func (a *answers) reject(item *answered, flaw string, line []byte) {
 	if len(line) > shown {
 		line = append(bytes.ToValidUTF8(line[:shown], nil), "…"...)
 	}
-	_, _ = fmt.Fprintf(a.log, "warning: %s: %s\n", flaw, line) // it cannot fail
+	_, _ = fmt.Fprintf(a.warnings, "warning: %s: %s\n", flaw, line) // it cannot fail
 }
 
 // warnOfUnknown points out, once for a batch, that a field is not stored. A filter may pass on the fields of its input.
@@ -185,7 +190,7 @@ func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 }
 
 // answerOf reads the fields of a line. Many programs print every field, so null and false count as absent, except in the result.
-func answerOf(fields map[string]json.RawMessage) (_ *Answer, flaw string) {
+func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw string) {
 	given := func(name string) bool {
 		value := string(fields[name])
 		return value != "" && value != "null" && value != "false"
@@ -211,7 +216,7 @@ func answerOf(fields map[string]json.RawMessage) (_ *Answer, flaw string) {
 			answer.RetryAfter = max(d, time.Millisecond)
 		}
 	}
-	reason := startOf(text("error"))
+	reason := startOf(mask.apply(text("error")))
 	switch {
 	case answer.Park && string(fields["park"]) != "true":
 		return nil, `has a "park" that is neither true nor false`
@@ -263,7 +268,7 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 	switch {
 	case len(all) == len(a.items):
 		if exit, exited := errors.AsType[*ExitError](ended); exited {
-			a.log.log(fmt.Sprintf("warning: the command ended with %d after it had answered every item; the answers count", exit.Status))
+			_, _ = fmt.Fprintf(a.warnings, "warning: the command ended with %d after it had answered every item; the answers count\n", exit.Status)
 		}
 		return all, nil
 	case ended != nil:

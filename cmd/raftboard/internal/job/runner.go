@@ -35,30 +35,54 @@ type Runner struct {
 	Instruction   string // the user's words for that prompt
 }
 
+// Log says where the output of one command goes. Any field may be nil.
+type Log struct {
+	Show           func(lines string) // for the worker's user: whole lines that are safe to show, without the last newline
+	Stdout, Stderr io.Writer          // for the board: the streams as they are
+	Mask           Mask               // for the output in errors
+}
+
+// stream is one output of a command that is no result.
+type stream struct {
+	lines lineWriter
+	end   tail
+	log   io.Writer
+}
+
+func newStream(show func(string), log io.Writer) *stream {
+	return &stream{lines: lineWriter{show: show}, log: cmp.Or(log, io.Discard)}
+}
+
+func (s *stream) Write(p []byte) (int, error) {
+	_, _ = s.log.Write(p) // a command must not fail because of its log
+	_, _ = s.end.Write(p)
+	return s.lines.Write(p)
+}
+
 // Run gives the command an item's value on its standard input, and returns the result that its
-// standard output makes. It passes each line of the standard error to log. No process of the
+// standard output makes. No process of the
 // command's group survives the call. With RequireFinish, the error after exit status 0 is an *UnfinishedError.
-func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(line string)) ([]byte, error) {
+func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) ([]byte, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	if !r.Prompt {
 		value = inputOf(value)
 	}
-	stdout, said, stderr := &output{overflow: stop}, &errorLog{log: log}, &errorLog{log: log}
+	stdout, said, stderr := &output{overflow: stop, log: log.Stdout}, newStream(log.Show, log.Stdout), newStream(log.Show, log.Stderr)
 	var to io.Writer = stdout
 	if r.RequireFinish {
 		to = said
 	}
 	err := r.execute(ctx, value, env, to, stderr)
-	said.flush()
-	stderr.flush()
-	var exit *ExitError
-	if errors.As(err, &exit) {
-		exit.Output = cmp.Or(stderr.tail, said.tail, endOf(stdout.data))
+	said.lines.flush()
+	stderr.lines.flush()
+	if !r.RequireFinish {
+		said.end = stdout.data
 	}
+	addLastWords(err, said.end, stderr.end, log.Mask)
 	switch {
 	case r.RequireFinish && err == nil: // an agent gives up on standard output, and some log their steps on standard error
-		return nil, &UnfinishedError{Output: cmp.Or(said.tail, stderr.tail)}
+		return nil, &UnfinishedError{Output: cmp.Or(said.end.words(log.Mask), stderr.end.words(log.Mask))}
 	case stdout.tooLarge:
 		return nil, ErrTooLarge
 	case err != nil:
@@ -69,14 +93,12 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(l
 
 // RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it
 // has printed count however it ends. The error is the fate of the keys without an answer, and is nil if there are none.
-func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env []string, log func(line string)) (map[string]Answer, error) {
-	stdout, stderr := newAnswers(keys, log), &errorLog{log: log}
+func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env []string, log Log) (map[string]Answer, error) {
+	stdout, stderr := newAnswers(keys, log), newStream(log.Show, log.Stderr)
 	err := r.execute(ctx, lines, env, stdout, stderr)
 	stdout.endLine()
-	stderr.flush()
-	if exit, ok := errors.AsType[*ExitError](err); ok {
-		exit.Output = cmp.Or(stderr.tail, stdout.log.tail)
-	}
+	stderr.lines.flush()
+	addLastWords(err, stdout.others.end, stderr.end, log.Mask)
 	return stdout.collect(err)
 }
 
@@ -155,7 +177,11 @@ func pipeTo(to io.Writer) (*pipe, error) {
 	return &pipe{OutputPipe: p, to: to}, err
 }
 
-func (p *pipe) copyEarly() { _, _ = p.to.Write(p.Early) } // these writers cannot fail
+func (p *pipe) copyEarly() {
+	if len(p.Early) > 0 {
+		_, _ = p.to.Write(p.Early) // the writers of a Runner cannot fail
+	}
+}
 
 // copyRest copies an output that has not come to its end yet.
 func (p *pipe) copyRest() {
@@ -164,6 +190,9 @@ func (p *pipe) copyRest() {
 	go func() {
 		p.copyEarly()
 		_, err := io.Copy(p.to, rest)
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			_ = rest.Close() // as in "run -- yes | head", the command must learn that nobody reads
+		}
 		p.copied <- err
 	}()
 }
@@ -176,7 +205,7 @@ func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen boo
 	if p.copied == nil {
 		return false
 	}
-	if p.Rest().SetReadDeadline(deadline) != nil { // a pipe of Windows has no deadline, so its writers must end
+	if errors.Is(p.Rest().SetReadDeadline(deadline), os.ErrNoDeadline) { // a pipe of Windows has no deadline, so its writers must end
 		kill := time.AfterFunc(time.Until(deadline), writers.Kill)
 		<-p.copied
 		return !kill.Stop()

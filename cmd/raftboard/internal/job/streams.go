@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -64,9 +66,13 @@ type output struct {
 	data     []byte
 	tooLarge bool
 	overflow func(error) // stops the command
+	log      io.Writer
 }
 
 func (o *output) Write(p []byte) (int, error) {
+	if o.log != nil {
+		_, _ = o.log.Write(p) // a command must not fail because of its log
+	}
 	if o.tooLarge = o.tooLarge || len(o.data)+len(p) > state.MaxValueBytes; o.tooLarge {
 		o.overflow(ErrTooLarge)
 	} else {
@@ -75,64 +81,69 @@ func (o *output) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-const (
-	// longestLine is where a line of standard error is broken in the log.
-	longestLine = 8 << 10
-	// reasonBytes leaves room in a reason for the exit status, and for what the board puts in front
-	// when it parks the item. The board would cut the end, which matters most.
-	reasonBytes = state.MaxText - 80
-)
+// longestLine is where a line of standard error is broken for the worker's user.
+const longestLine = 8 << 10
 
 // terminalCode is a constant: the escape sequences with which programs set colors and move the cursor.
 var terminalCode = regexp.MustCompile(`\x1b\[[0-?]*[ -/]*[@-~]`)
 
-// errorLog splits a standard error into lines that are safe to show, and remembers its end.
-type errorLog struct {
-	log  func(line string)
-	line []byte
-	tail string
+// lineWriter splits a stream into lines that are safe to show. It passes on many at a time, because a system call
+// for each would hold up a command that prints much.
+type lineWriter struct {
+	show  func(lines string) // as in Log
+	line  []byte
+	ready []byte
 }
 
-func (e *errorLog) Write(p []byte) (int, error) {
+func (w *lineWriter) Write(p []byte) (int, error) {
+	if w.show == nil {
+		return len(p), nil
+	}
 	for _, c := range p {
 		if c == '\n' || c == '\r' {
-			e.flush()
+			w.endLine()
 			continue
 		}
-		if len(e.line) >= longestLine && (utf8.RuneStart(c) || len(e.line) >= longestLine+utf8.UTFMax) {
-			e.flush()
+		if len(w.line) >= longestLine && (utf8.RuneStart(c) || len(w.line) >= longestLine+utf8.UTFMax) {
+			w.endLine()
 		}
-		e.line = append(e.line, c)
+		w.line = append(w.line, c)
 	}
+	w.showReady()
 	return len(p), nil
 }
 
-func (e *errorLog) flush() {
-	line := strings.TrimRightFunc(terminalCode.ReplaceAllString(string(e.line), ""), unicode.IsSpace)
-	e.line = e.line[:0]
-	if line == "" {
-		return
+func (w *lineWriter) endLine() {
+	before := len(w.ready)
+	if slices.ContainsFunc(w.line, func(c byte) bool { return c < ' ' || c > '~' }) {
+		w.ready = append(w.ready, safeLine(string(w.line))...)
+	} else {
+		w.ready = append(w.ready, bytes.TrimRight(w.line, " ")...)
 	}
-	line = render.Safe(strings.ReplaceAll(line, "\t", "    "))
-	e.log(line)
-	if e.tail != "" {
-		e.tail += " | "
+	if w.line = w.line[:0]; len(w.ready) > before {
+		w.ready = append(w.ready, '\n')
 	}
-	e.tail += strings.TrimSpace(line)
-	e.tail = lastBytes(e.tail, reasonBytes)
+	if len(w.ready) >= longestLine {
+		w.showReady()
+	}
 }
 
-func lastBytes(text string, n int) string {
-	if extra := len(text) - n; extra > 0 {
-		return "…" + strings.ToValidUTF8(text[extra+len("…"):], "")
+func (w *lineWriter) showReady() {
+	if len(w.ready) > 0 {
+		w.show(string(w.ready[:len(w.ready)-1]))
+		w.ready = w.ready[:0]
 	}
-	return text
 }
 
-// endOf words the end of an output for a reason.
-func endOf(output []byte) string {
-	end := &errorLog{log: func(string) {}}
-	_, _ = end.Write(output[max(0, len(output)-longestLine):]) // it cannot fail
-	end.flush()
-	return end.tail
+// flush shows a last line that has no newline.
+func (w *lineWriter) flush() {
+	w.endLine()
+	w.showReady()
+}
+
+func safeLine(line string) string {
+	if strings.Contains(line, "\x1b") {
+		line = terminalCode.ReplaceAllString(line, "")
+	}
+	return render.Safe(strings.ReplaceAll(strings.TrimRightFunc(line, unicode.IsSpace), "\t", "    "))
 }

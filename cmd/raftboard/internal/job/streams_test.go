@@ -40,23 +40,41 @@ func TestOutputIsJSONOnlyIfTheBoardAcceptsIt(t *testing.T) {
 
 func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 	var logged strings.Builder
-	e := &errorLog{log: func(line string) {
+	e := newStream(func(line string) {
 		if len(line) > longestLine+utf8.UTFMax {
 			t.Errorf("a line has %d bytes", len(line))
 		}
 		logged.WriteString(line)
-	}}
+	}, nil)
 	long := strings.Repeat("€", 10*longestLine)
 	if _, err := e.Write([]byte(long + "\r\n\x1b[31merror\x1b[0m: \a\x00\xff")); err != nil {
 		t.Fatal(err)
 	}
-	e.flush()
+	e.lines.flush()
+	exit := &ExitError{}
+	addLastWords(exit, nil, e.end, nil)
 	const last = `error: \u0007\u0000\xff`
 	if logged.String() != long+last {
 		t.Error("the log lost or changed text")
 	}
-	if len(e.tail) > reasonBytes || !utf8.ValidString(e.tail) || !strings.HasPrefix(e.tail, "…€") || !strings.HasSuffix(e.tail, "€ | "+last) {
-		t.Errorf("the reason is %q", e.tail)
+	if len(exit.Output) > reasonBytes || !utf8.ValidString(exit.Output) || !strings.HasPrefix(exit.Output, "…€") || !strings.HasSuffix(exit.Output, "€ | "+last) {
+		t.Errorf("the reason is %q", exit.Output)
+	}
+}
+
+func TestNeitherStreamCrowdsTheOtherOutOfAReason(t *testing.T) {
+	var stdout, stderr tail
+	for range 100 {
+		_, _ = stdout.Write(bytes.Repeat([]byte("step\n"), 1000))
+		_, _ = stderr.Write(bytes.Repeat([]byte("warning\n"), 10_000))
+	}
+	exit := &ExitError{}
+	addLastWords(exit, append(stdout, "FATAL"...), stderr, nil)
+	if len(exit.Output) > reasonBytes || !strings.Contains(exit.Output, "warning | stdout: …") || !strings.HasSuffix(exit.Output, "step | FATAL") {
+		t.Errorf("the reason is %q", exit.Output)
+	}
+	if held := max(len(stdout), len(stderr)); held > 3*tailBytes {
+		t.Errorf("a tail holds %d bytes", held)
 	}
 }
 

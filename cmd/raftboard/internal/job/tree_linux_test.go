@@ -96,10 +96,10 @@ func TestACommandWhoseDaemonRunsOnIsNotCalledStopped(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var daemons []platform.Process
-	_, err := runner.Run(ctx, nil, nil, func(line string) {
+	_, err := runner.Run(ctx, nil, nil, Log{Show: func(line string) {
 		daemons = append(daemons, sleeperOf(t, line))
 		cancel()
-	})
+	}})
 	if !strings.Contains(Fate(err), "still runs") {
 		t.Errorf("its fate is %q", Fate(err))
 	}

@@ -26,6 +26,9 @@ func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv 
 	if err != nil {
 		return err
 	}
+	if err := a.remote.LearnName(ctx); err != nil {
+		return err
+	}
 	guard, stopGuard, err := a.console.StartGuard()
 	if err != nil {
 		return err
@@ -81,7 +84,7 @@ func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv
 	if exit, is := errors.AsType[*job.ExitError](err); is {
 		return &exitcode.Silent{Status: exit.Status}
 	}
-	return a.notHeld(err, cli.CommandStopped)
+	return a.notHeld(err, job.Fate(err))
 }
 
 // notHeld gives a lost lock its exit code, and says what became of the command.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ type runFlags struct {
 	resultsKey string
 
 	requireFinish bool
+	noLogs        bool
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -46,7 +48,8 @@ it has started, SIGKILL 10s later, and exits with 4.
 
 Unlike work, run neither puts the item on stdin nor stores stdout. CMD reads its item with
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
-appends is recorded as partial work. "raftboard work --help" lists its other variables.`,
+appends is recorded as partial work. "raftboard work --help" lists its other variables.
+What CMD prints is also kept for "raftboard logs KEY", unless it goes to a terminal.`,
 		Example: `raftboard run --claim claims/migrate --ttl 1m -- echo migrating
 raftboard post claims/resize '"cat.png"'
 raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && echo'`,
@@ -78,12 +81,16 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
 	c.Flags().BoolVar(&f.requireFinish, "require-finish", false, requireFinishUsage)
+	c.Flags().BoolVar(&f.noLogs, "no-logs", false, noLogsUsage)
 	return c
 }
 
 func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
+		return err
+	}
+	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
 	guard, stopGuard, err := a.console.StartGuard()
@@ -122,11 +129,20 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 // child runs the command and settles the lease by how it ended.
 func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
 	var process *job.Process
+	var relay job.Relay
+	if !f.noLogs {
+		relay.Log = a.logOf(lease, nil)
+	}
 	env, cleanUp, err := a.childEnv(lease, a.urlsToFind(), f.requireFinish, true)
 	if err == nil {
 		defer cleanUp()
+		cmd := exec.Command(argv[0], argv[1:]...)
+		cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0")) // inside a job, it runs in that job's slot
 		// A terminal's input would be taken from the shell once run is in the background.
-		process, err = cli.StartChild(guard, argv, env, !a.console.StdinTerminal)
+		if !a.console.StdinTerminal {
+			cmd.Stdin = os.Stdin
+		}
+		process, err = relay.Start(guard, cmd)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.finish(f, lease, client.ErrStopWork))
@@ -135,6 +151,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	err = cli.AwaitChild(ctx, running, process)
 	stop()
+	if err := relay.Finish(process, err); err != nil {
+		a.console.WarnOfLoss("warning: the command's background processes lose their output; redirect it, or give --no-logs: %v", err)
+	}
 	// Without the login, a failure is probably not the item's.
 	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || err == nil && f.requireFinish && !endedItself(ctx, lease)) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))

@@ -87,7 +87,7 @@ func (w *workRun) workOnBatch(leases []*client.Lease) (results []client.ItemResu
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
 	env := w.batchEnv(running, leases, w.urls)
-	answers, failure := w.runner.RunBatch(running, keys, lines.Bytes(), env, func(line string) { w.display.say(prefix + line) })
+	answers, failure := w.runner.RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))
 	failure = w.blame(failure)
 	for _, lease := range given {
 		answer, answered := answers[lease.Key()]

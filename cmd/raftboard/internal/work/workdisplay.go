@@ -48,6 +48,18 @@ func (d *workDisplay) say(message string) {
 	d.draw(render.Safe(message)+"\n", d.status)
 }
 
+// linesOf returns the function that shows a command's output, or nil under --quiet.
+func (d *workDisplay) linesOf(prefix string) func(lines string) {
+	if d.a.g.Quiet {
+		return nil
+	}
+	return func(lines string) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.draw(prefix+strings.ReplaceAll(lines, "\n", "\n"+prefix)+"\n", d.status)
+	}
+}
+
 // sayLost is say for a notice of lost data, which --quiet does not hide.
 func (d *workDisplay) sayLost(message string) {
 	if !d.a.g.Quiet {

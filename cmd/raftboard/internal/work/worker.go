@@ -41,6 +41,9 @@ retried, and after its last attempt it is parked: set aside until "raftboard ret
 "raftboard release --retry-after 30s", the item comes back later without using an attempt.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
 
+The end of what CMD prints goes to the board, where "raftboard logs KEY" shows it. CMD can say how
+far it is with "raftboard progress", and read its prerequisites' results with "raftboard needs".
+
 For one coding agent on each item: raftboard work 'claims/*' --require-finish -- claude -p
 The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
 only logged, and an exit without a completion fails the attempt. The item of a trigger only reports
@@ -58,6 +61,7 @@ only parked and stuck items remain. It keeps waiting while the queue is open.
 raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets these
 variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_KEY, RAFTBOARD_ATTEMPT       the item's key, and the number of this attempt
+  RAFTBOARD_AS, RAFTBOARD_SLOT           the worker's name, and which of its --jobs this is, from 0
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
@@ -166,6 +170,9 @@ type workRun struct {
 
 // work runs the worker. With a batch of 0, each command gets one bare item.
 func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, runner *job.Runner) error {
+	if err := a.remote.LearnName(ctx); err != nil {
+		return err
+	}
 	guard, stopGuard, err := a.console.StartGuard()
 	if err != nil {
 		return err
@@ -200,7 +207,8 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 	stop()
 	if w.loopPerItem {
 		w.forgetLoopAfter(lease)
-		lease.EndedElsewhere(w.aborted) // if it has, the worker sends nothing that the board would refuse
+		// If it has ended, the worker sends nothing that the board would refuse.
+		lease.EndedElsewhere(w.aborted)
 	}
 	return done, w.blame(err)
 }
@@ -258,7 +266,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, erro
 	if w.runner.Prompt {
 		input = promptFor(ctx, lease, input, w.runner.Instruction)
 	}
-	result, err := w.runner.Run(ctx, input, env, func(line string) { w.display.say("[" + lease.Key() + "] " + line) })
+	result, err := w.runner.Run(ctx, input, env, w.logOf(lease, w.display.linesOf("["+lease.Key()+"] ")))
 	return result, w.explain(lease, err)
 }
 

@@ -1,0 +1,154 @@
+package work
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) needsCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "needs [KEY]", Short: "Print the prerequisites of an item with their results, as JSON Lines",
+		Long: `Each line has the "key", "input", "result" and "status" of an item that KEY needs or comes after,
+as they are now. An item that is not done has the result null, and a "reason" if it has failed.
+Inside a command of work or run, KEY defaults to the command's item.`,
+		Example: `raftboard post claims/part 12
+raftboard post claims/total '"add up"' --needs claims/part
+raftboard work claims/part --until-empty -- cat
+raftboard needs claims/total`,
+		Args: keyOrOwnItem,
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			if !a.console.Out.Machine() {
+				a.console.Out.Form = render.FormLines
+			}
+			list := &needsList{app: a, board: b, key: keyOf(args), printed: map[string]bool{}}
+			return cli.Refused(list.printAll(ctx))
+		})})
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+// needsList prints each prerequisite of one item once.
+type needsList struct {
+	*app
+	board          *client.Board
+	key            string
+	printed        map[string]bool
+	gone, withheld int
+}
+
+func (n *needsList) printAll(ctx context.Context) error {
+	item, _, err := n.board.Get(ctx, n.key, n.remote.Reading())
+	if err != nil {
+		return err
+	}
+	keys, patterns := item.GetLease().GetNeeds(), []string{}
+	for _, entry := range item.GetLease().GetAfter() {
+		if strings.Contains(entry, "*") {
+			patterns = append(patterns, entry)
+		} else {
+			keys = append(keys, entry)
+		}
+	}
+	const readsAtOnce = 16
+	for some := range slices.Chunk(keys, readsAtOnce) {
+		if err := n.printKeys(ctx, some); err != nil {
+			return err
+		}
+	}
+	for _, pattern := range patterns {
+		if err := n.printPattern(ctx, pattern); err != nil {
+			return err
+		}
+	}
+	if n.gone > 0 {
+		n.console.WarnOfLoss("warning: the board no longer has the result of %s; the output marks that as result_gone", cli.CountOf(n.gone, "item"))
+	}
+	n.warnWithheld(n.withheld)
+	return nil
+}
+
+// printKeys reads each key by itself, because a token may reach them all but no pattern that covers them.
+func (n *needsList) printKeys(ctx context.Context, keys []string) error {
+	items := make([]*wirepb.ItemResult, len(keys))
+	err := concurrent.Each(len(keys), len(keys), func(i int) error {
+		page, _, err := n.board.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: keys[i], Keys: keys[i : i+1], Unfinished: true}, n.remote.Reading())
+		if len(page.GetItems()) > 0 {
+			items[i] = page.Items[0]
+		}
+		return err
+	})
+	for i := 0; err == nil && i < len(keys); i++ {
+		err = n.print(keys[i], items[i])
+	}
+	return err
+}
+
+func (n *needsList) printPattern(ctx context.Context, pattern string) error {
+	lastSteps, err := n.comingAfter(ctx, pattern)
+	if err != nil {
+		return err
+	}
+	var removed *wirepb.RemovedCount
+	for page, err := range n.board.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: true}, n.remote.Reading()) {
+		if err != nil {
+			return err
+		}
+		removed = page.GetRemoved()
+		for _, item := range slices.DeleteFunc(page.GetItems(), func(item *wirepb.ItemResult) bool { return lastSteps[item.Key] }) {
+			if err := n.print(item.Key, item); err != nil {
+				return err
+			}
+		}
+	}
+	n.warnRemoved(removed)
+	return nil
+}
+
+// comingAfter finds the items that match a pattern and also come after it. They do not wait for each other.
+func (n *needsList) comingAfter(ctx context.Context, pattern string) (map[string]bool, error) {
+	keys := map[string]bool{}
+	q := &wirepb.LeasesQuery{Pattern: pattern, Limit: cli.ListPage, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
+		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED}}
+	for {
+		page, _, err := n.board.Leases(ctx, q, n.remote.Reading())
+		for _, row := range page.GetLeases() {
+			if slices.Contains(row.GetLease().GetAfter(), pattern) {
+				keys[row.Lease.Key] = true
+			}
+		}
+		if q.After = page.GetNext(); q.After == "" {
+			return keys, err
+		}
+	}
+}
+
+// print takes nil for an item that is no longer on the board.
+func (n *needsList) print(key string, item *wirepb.ItemResult) error {
+	if n.printed[key] {
+		return nil
+	}
+	n.printed[key] = true
+	if item == nil {
+		n.gone++
+		return n.console.Out.Stream(render.From(jsonform.Obj("key", key, "result", jsonform.Raw(nil), "result_gone", true, "status", "removed")), key, nil, nil)
+	}
+	if isDone(item) {
+		item.Status = boardpb.ItemStatus_ITEM_STATUS_DONE
+	}
+	if isLost(item) {
+		n.gone++
+	} else if item.ResultWithheld {
+		n.withheld++
+	}
+	return n.console.Out.Stream(render.From(jsonform.ItemWithStatus(item)), key, nil, nil)
+}

@@ -1,0 +1,59 @@
+package secrets
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	hidden     = "***"
+	leastBytes = 8 // a shorter value would also match ordinary words and numbers
+)
+
+// List has the secrets of a process, the longest first.
+type List []string
+
+// Find lists the values of the variables that are named like keys, tokens, secrets or passwords, and more.
+// Each line of a value counts too, because a job may print a private key line by line.
+func Find(environ []string, more ...string) (list List) {
+	secretName := regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|^RAFTBOARD_LOGIN$`)
+	values := slices.Clone(more)
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		if secretName.MatchString(name) && name != "RAFTBOARD_KEY" && !strings.HasSuffix(strings.ToUpper(name), "_FILE") {
+			values = append(values, value)
+		}
+	}
+	for _, value := range values {
+		for _, part := range append(strings.Split(value, "\n"), value) {
+			if part = strings.TrimSpace(part); len(part) >= leastBytes && !slices.Contains(list, part) {
+				list = append(list, part)
+			}
+		}
+	}
+	slices.SortStableFunc(list, func(a, b string) int { return len(b) - len(a) })
+	return list
+}
+
+// Mask replaces the secrets in a text. It finds all of them first, because replacing one would hide another that overlaps it.
+func (l List) Mask(text string) string {
+	type span struct{ start, end int }
+	var spans []span
+	for _, secret := range l {
+		for _, rest, found := strings.Cut(text, secret); found; _, rest, found = strings.Cut(rest, secret) {
+			end := len(text) - len(rest)
+			spans = append(spans, span{end - len(secret), end})
+		}
+	}
+	slices.SortFunc(spans, func(a, b span) int { return a.start - b.start })
+	var masked strings.Builder
+	from := 0
+	for _, s := range spans {
+		if s.start >= from {
+			masked.WriteString(text[from:s.start] + hidden)
+		}
+		from = max(from, s.end)
+	}
+	return masked.String() + text[from:]
+}

@@ -1,0 +1,16 @@
+package secrets
+
+import "testing"
+
+func TestOnlySecretsAreMasked(t *testing.T) {
+	list := Find([]string{"API_KEY=abcdefgh", "db_password=efghijkl", "SSH_KEY=line one\nline two\n", "TOKENS=1000",
+		"RAFTBOARD_KEY=claims/item", "TOKEN_FILE=/etc/token", "HOME=/home/ann"}, "rbt_1_token\n", "")
+	const public = "1000 claims/item /etc/token /home/ann"
+	for text, want := range map[string]string{
+		public: public, "<abcdefghijkl>": "<***>", "> line two": "> ***", "rbt_1_token rbt_1_token": "*** ***",
+	} {
+		if got := list.Mask(text); got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}
