@@ -513,6 +513,9 @@ type Post struct {
 	// Feature level 3.
 	To            []string `protobuf:"bytes,10,rep,name=to,proto3" json:"to,omitempty"`                                               // at most 50 names; the board puts a mention of each before the content
 	OnParentsDesk bool     `protobuf:"varint,11,opt,name=on_parents_desk,json=onParentsDesk,proto3" json:"on_parents_desk,omitempty"` // instead of desk
+	// Feature level 4.
+	ToItems       []string `protobuf:"bytes,12,rep,name=to_items,json=toItems,proto3" json:"to_items,omitempty"` // at most 50 keys; it reaches the present and later attempts at each
+	ToAll         bool     `protobuf:"varint,13,opt,name=to_all,json=toAll,proto3" json:"to_all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -635,6 +638,20 @@ func (x *Post) GetOnParentsDesk() bool {
 	return false
 }
 
+func (x *Post) GetToItems() []string {
+	if x != nil {
+		return x.ToItems
+	}
+	return nil
+}
+
+func (x *Post) GetToAll() bool {
+	if x != nil {
+		return x.ToAll
+	}
+	return false
+}
+
 type isPost_Under interface {
 	isPost_Under()
 }
@@ -651,19 +668,127 @@ func (*Post_Parent) isPost_Under() {}
 
 func (*Post_NoParent) isPost_Under() {}
 
+// ItemRef names one item. An item that is posted later under its key is another one.
+type ItemRef struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	PostedPos     uint64                 `protobuf:"varint,2,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemRef) Reset() {
+	*x = ItemRef{}
+	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemRef) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemRef) ProtoMessage() {}
+
+func (x *ItemRef) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemRef.ProtoReflect.Descriptor instead.
+func (*ItemRef) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ItemRef) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ItemRef) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
+// AttemptRef names one attempt at an item.
+type AttemptRef struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttemptRef) Reset() {
+	*x = AttemptRef{}
+	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttemptRef) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttemptRef) ProtoMessage() {}
+
+func (x *AttemptRef) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
+func (*AttemptRef) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *AttemptRef) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AttemptRef) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
 // MarkRead moves the caller's read positions forward, never back (feature level 3).
 type MarkRead struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	ThroughMessage uint64                 `protobuf:"varint,1,opt,name=through_message,json=throughMessage,proto3" json:"through_message,omitempty"` // of the inbox
 	ThroughRev     uint64                 `protobuf:"varint,2,opt,name=through_rev,json=throughRev,proto3" json:"through_rev,omitempty"`             // of the news
 	Messages       []uint64               `protobuf:"varint,3,rep,packed,name=messages,proto3" json:"messages,omitempty"`                            // single messages that were read ahead of the position; at most 64 (feature level 4)
+	Job            *AttemptRef            `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`                                              // as in InboxAnswer: the messages are marked for this job (feature level 4)
+	Held           []*AttemptRef          `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`                                            // as in InboxAnswer: and for these attempts; at most 200 (feature level 4)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -675,7 +800,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -688,7 +813,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MarkRead) GetThroughMessage() uint64 {
@@ -712,31 +837,49 @@ func (x *MarkRead) GetMessages() []uint64 {
 	return nil
 }
 
+func (x *MarkRead) GetJob() *AttemptRef {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *MarkRead) GetHeld() []*AttemptRef {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
 // Message is never changed.
 type Message struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // 1, 2, … on a board, over all desks
-	Parent        uint64                 `protobuf:"varint,2,opt,name=parent,proto3" json:"parent,omitempty"`     // 0: none
-	Author        *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
-	Content       string                 `protobuf:"bytes,4,opt,name=content,proto3" json:"content,omitempty"`
-	Desk          string                 `protobuf:"bytes,5,opt,name=desk,proto3" json:"desk,omitempty"`
-	Kind          MessageKind            `protobuf:"varint,6,opt,name=kind,proto3,enum=raftboard.board.v1.MessageKind" json:"kind,omitempty"`
-	Nth           uint64                 `protobuf:"varint,7,opt,name=nth,proto3" json:"nth,omitempty"` // among the replies to its parent, events left out; 1 is the first
-	Cites         []string               `protobuf:"bytes,8,rep,name=cites,proto3" json:"cites,omitempty"`
-	Supervises    bool                   `protobuf:"varint,9,opt,name=supervises,proto3" json:"supervises,omitempty"` // its author's role may supersede what others said
-	ActingFor     string                 `protobuf:"bytes,10,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`
-	Loop          string                 `protobuf:"bytes,11,opt,name=loop,proto3" json:"loop,omitempty"`
-	TMs           int64                  `protobuf:"varint,12,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
-	WallMs        int64                  `protobuf:"varint,13,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Rev           uint64                 `protobuf:"varint,14,opt,name=rev,proto3" json:"rev,omitempty"`
-	Execution     string                 `protobuf:"bytes,15,opt,name=execution,proto3" json:"execution,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Sequence   uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // 1, 2, … on a board, over all desks
+	Parent     uint64                 `protobuf:"varint,2,opt,name=parent,proto3" json:"parent,omitempty"`     // 0: none
+	Author     *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	Content    string                 `protobuf:"bytes,4,opt,name=content,proto3" json:"content,omitempty"`
+	Desk       string                 `protobuf:"bytes,5,opt,name=desk,proto3" json:"desk,omitempty"`
+	Kind       MessageKind            `protobuf:"varint,6,opt,name=kind,proto3,enum=raftboard.board.v1.MessageKind" json:"kind,omitempty"`
+	Nth        uint64                 `protobuf:"varint,7,opt,name=nth,proto3" json:"nth,omitempty"` // among the replies to its parent, events left out; 1 is the first
+	Cites      []string               `protobuf:"bytes,8,rep,name=cites,proto3" json:"cites,omitempty"`
+	Supervises bool                   `protobuf:"varint,9,opt,name=supervises,proto3" json:"supervises,omitempty"` // its author's role may supersede what others said
+	ActingFor  string                 `protobuf:"bytes,10,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`
+	Loop       string                 `protobuf:"bytes,11,opt,name=loop,proto3" json:"loop,omitempty"`
+	TMs        int64                  `protobuf:"varint,12,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
+	WallMs     int64                  `protobuf:"varint,13,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Rev        uint64                 `protobuf:"varint,14,opt,name=rev,proto3" json:"rev,omitempty"`
+	Execution  string                 `protobuf:"bytes,15,opt,name=execution,proto3" json:"execution,omitempty"`
+	// Feature level 4.
+	FromItem      *ItemRef   `protobuf:"bytes,16,opt,name=from_item,json=fromItem,proto3" json:"from_item,omitempty"` // the item that its author worked on, which gets the replies
+	ToItems       []*ItemRef `protobuf:"bytes,17,rep,name=to_items,json=toItems,proto3" json:"to_items,omitempty"`
+	ToAll         bool       `protobuf:"varint,18,opt,name=to_all,json=toAll,proto3" json:"to_all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -748,7 +891,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -761,7 +904,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Message) GetSequence() uint64 {
@@ -869,6 +1012,27 @@ func (x *Message) GetExecution() string {
 	return ""
 }
 
+func (x *Message) GetFromItem() *ItemRef {
+	if x != nil {
+		return x.FromItem
+	}
+	return nil
+}
+
+func (x *Message) GetToItems() []*ItemRef {
+	if x != nil {
+		return x.ToItems
+	}
+	return nil
+}
+
+func (x *Message) GetToAll() bool {
+	if x != nil {
+		return x.ToAll
+	}
+	return false
+}
+
 // Posted is a message as a board keeps it.
 type Posted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -882,7 +1046,7 @@ type Posted struct {
 
 func (x *Posted) Reset() {
 	*x = Posted{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -894,7 +1058,7 @@ func (x *Posted) String() string {
 func (*Posted) ProtoMessage() {}
 
 func (x *Posted) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -907,7 +1071,7 @@ func (x *Posted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Posted.ProtoReflect.Descriptor instead.
 func (*Posted) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Posted) GetMessage() *Message {
@@ -950,7 +1114,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1126,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1139,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Archived) GetDigest() uint64 {
@@ -1013,7 +1177,7 @@ type ArchiveMessages struct {
 
 func (x *ArchiveMessages) Reset() {
 	*x = ArchiveMessages{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1189,7 @@ func (x *ArchiveMessages) String() string {
 func (*ArchiveMessages) ProtoMessage() {}
 
 func (x *ArchiveMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1202,7 @@ func (x *ArchiveMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveMessages.ProtoReflect.Descriptor instead.
 func (*ArchiveMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ArchiveMessages) GetDigest() uint64 {
@@ -1085,7 +1249,7 @@ type PostDigest struct {
 
 func (x *PostDigest) Reset() {
 	*x = PostDigest{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1261,7 @@ func (x *PostDigest) String() string {
 func (*PostDigest) ProtoMessage() {}
 
 func (x *PostDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1274,7 @@ func (x *PostDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostDigest.ProtoReflect.Descriptor instead.
 func (*PostDigest) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PostDigest) GetDesk() string {
@@ -1182,7 +1346,7 @@ type Digest struct {
 
 func (x *Digest) Reset() {
 	*x = Digest{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1194,7 +1358,7 @@ func (x *Digest) String() string {
 func (*Digest) ProtoMessage() {}
 
 func (x *Digest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1207,7 +1371,7 @@ func (x *Digest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digest.ProtoReflect.Descriptor instead.
 func (*Digest) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Digest) GetThread() uint64 {
@@ -1298,7 +1462,7 @@ type CommitDelta struct {
 
 func (x *CommitDelta) Reset() {
 	*x = CommitDelta{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1474,7 @@ func (x *CommitDelta) String() string {
 func (*CommitDelta) ProtoMessage() {}
 
 func (x *CommitDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1487,7 @@ func (x *CommitDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDelta.ProtoReflect.Descriptor instead.
 func (*CommitDelta) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CommitDelta) GetToken() string {
@@ -1345,7 +1509,7 @@ type NotePresent struct {
 
 func (x *NotePresent) Reset() {
 	*x = NotePresent{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1521,7 @@ func (x *NotePresent) String() string {
 func (*NotePresent) ProtoMessage() {}
 
 func (x *NotePresent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1534,7 @@ func (x *NotePresent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotePresent.ProtoReflect.Descriptor instead.
 func (*NotePresent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *NotePresent) GetDesk() string {
@@ -1405,7 +1569,7 @@ type DropConversation struct {
 
 func (x *DropConversation) Reset() {
 	*x = DropConversation{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1581,7 @@ func (x *DropConversation) String() string {
 func (*DropConversation) ProtoMessage() {}
 
 func (x *DropConversation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1594,7 @@ func (x *DropConversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropConversation.ProtoReflect.Descriptor instead.
 func (*DropConversation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DropConversation) GetDesk() string {
@@ -1457,7 +1621,7 @@ type ImportWatermarks struct {
 
 func (x *ImportWatermarks) Reset() {
 	*x = ImportWatermarks{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1633,7 @@ func (x *ImportWatermarks) String() string {
 func (*ImportWatermarks) ProtoMessage() {}
 
 func (x *ImportWatermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1646,7 @@ func (x *ImportWatermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportWatermarks.ProtoReflect.Descriptor instead.
 func (*ImportWatermarks) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportWatermarks) GetWatermarks() []*Watermark {
@@ -1507,7 +1671,7 @@ type Watermark struct {
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[16]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1519,7 +1683,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[16]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +1696,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Watermark) GetPrincipal() string {
@@ -1603,7 +1767,7 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x06traces\x18\x01 \x03(\v2\x19.raftboard.board.v1.TraceR\x06traces\x127\n" +
 	"\bmentions\x18\x02 \x03(\v2\x1b.raftboard.board.v1.MentionR\bmentions\x12\x14\n" +
 	"\x05parts\x18\x03 \x03(\fR\x05parts\x12\x1c\n" +
-	"\tdiscarded\x18\x04 \x01(\bR\tdiscarded\"\xde\x02\n" +
+	"\tdiscarded\x18\x04 \x01(\bR\tdiscarded\"\x90\x03\n" +
 	"\x04Post\x12\x12\n" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x18\n" +
 	"\x06parent\x18\x02 \x01(\x04H\x00R\x06parent\x12\x1d\n" +
@@ -1616,13 +1780,27 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x06person\x18\t \x01(\bR\x06person\x12\x0e\n" +
 	"\x02to\x18\n" +
 	" \x03(\tR\x02to\x12&\n" +
-	"\x0fon_parents_desk\x18\v \x01(\bR\ronParentsDeskB\a\n" +
-	"\x05under\"p\n" +
+	"\x0fon_parents_desk\x18\v \x01(\bR\ronParentsDesk\x12\x19\n" +
+	"\bto_items\x18\f \x03(\tR\atoItems\x12\x15\n" +
+	"\x06to_all\x18\r \x01(\bR\x05toAllB\a\n" +
+	"\x05under\":\n" +
+	"\aItemRef\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\x02 \x01(\x04R\tpostedPos\">\n" +
+	"\n" +
+	"AttemptRef\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\"\xd6\x01\n" +
 	"\bMarkRead\x12'\n" +
 	"\x0fthrough_message\x18\x01 \x01(\x04R\x0ethroughMessage\x12\x1f\n" +
 	"\vthrough_rev\x18\x02 \x01(\x04R\n" +
 	"throughRev\x12\x1a\n" +
-	"\bmessages\x18\x03 \x03(\x04R\bmessages\"\xab\x03\n" +
+	"\bmessages\x18\x03 \x03(\x04R\bmessages\x120\n" +
+	"\x03job\x18\x04 \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x122\n" +
+	"\x04held\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttemptRefR\x04held\"\xb4\x04\n" +
 	"\aMessage\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x16\n" +
 	"\x06parent\x18\x02 \x01(\x04R\x06parent\x122\n" +
@@ -1642,7 +1820,10 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x04t_ms\x18\f \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\r \x01(\x03R\x06wallMs\x12\x10\n" +
 	"\x03rev\x18\x0e \x01(\x04R\x03rev\x12\x1c\n" +
-	"\texecution\x18\x0f \x01(\tR\texecution\"\xe4\x01\n" +
+	"\texecution\x18\x0f \x01(\tR\texecution\x128\n" +
+	"\tfrom_item\x18\x10 \x01(\v2\x1b.raftboard.board.v1.ItemRefR\bfromItem\x126\n" +
+	"\bto_items\x18\x11 \x03(\v2\x1b.raftboard.board.v1.ItemRefR\atoItems\x12\x15\n" +
+	"\x06to_all\x18\x12 \x01(\bR\x05toAll\"\xe4\x01\n" +
 	"\x06Posted\x125\n" +
 	"\amessage\x18\x01 \x01(\v2\x1b.raftboard.board.v1.MessageR\amessage\x125\n" +
 	"\asidecar\x18\x02 \x01(\v2\x1b.raftboard.board.v1.SidecarR\asidecar\x122\n" +
@@ -1742,7 +1923,7 @@ func file_fsm_pb_transcript_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_transcript_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_fsm_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_fsm_pb_transcript_proto_goTypes = []any{
 	(MessageKind)(0),         // 0: raftboard.board.v1.MessageKind
 	(AuthorKind)(0),          // 1: raftboard.board.v1.AuthorKind
@@ -1752,18 +1933,20 @@ var file_fsm_pb_transcript_proto_goTypes = []any{
 	(*Mention)(nil),          // 5: raftboard.board.v1.Mention
 	(*Sidecar)(nil),          // 6: raftboard.board.v1.Sidecar
 	(*Post)(nil),             // 7: raftboard.board.v1.Post
-	(*MarkRead)(nil),         // 8: raftboard.board.v1.MarkRead
-	(*Message)(nil),          // 9: raftboard.board.v1.Message
-	(*Posted)(nil),           // 10: raftboard.board.v1.Posted
-	(*Archived)(nil),         // 11: raftboard.board.v1.Archived
-	(*ArchiveMessages)(nil),  // 12: raftboard.board.v1.ArchiveMessages
-	(*PostDigest)(nil),       // 13: raftboard.board.v1.PostDigest
-	(*Digest)(nil),           // 14: raftboard.board.v1.Digest
-	(*CommitDelta)(nil),      // 15: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 16: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 17: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 18: raftboard.board.v1.ImportWatermarks
-	(*Watermark)(nil),        // 19: raftboard.board.v1.Watermark
+	(*ItemRef)(nil),          // 8: raftboard.board.v1.ItemRef
+	(*AttemptRef)(nil),       // 9: raftboard.board.v1.AttemptRef
+	(*MarkRead)(nil),         // 10: raftboard.board.v1.MarkRead
+	(*Message)(nil),          // 11: raftboard.board.v1.Message
+	(*Posted)(nil),           // 12: raftboard.board.v1.Posted
+	(*Archived)(nil),         // 13: raftboard.board.v1.Archived
+	(*ArchiveMessages)(nil),  // 14: raftboard.board.v1.ArchiveMessages
+	(*PostDigest)(nil),       // 15: raftboard.board.v1.PostDigest
+	(*Digest)(nil),           // 16: raftboard.board.v1.Digest
+	(*CommitDelta)(nil),      // 17: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 18: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 19: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 20: raftboard.board.v1.ImportWatermarks
+	(*Watermark)(nil),        // 21: raftboard.board.v1.Watermark
 }
 var file_fsm_pb_transcript_proto_depIdxs = []int32{
 	1,  // 0: raftboard.board.v1.Author.kind:type_name -> raftboard.board.v1.AuthorKind
@@ -1772,18 +1955,22 @@ var file_fsm_pb_transcript_proto_depIdxs = []int32{
 	5,  // 3: raftboard.board.v1.Sidecar.mentions:type_name -> raftboard.board.v1.Mention
 	0,  // 4: raftboard.board.v1.Post.kind:type_name -> raftboard.board.v1.MessageKind
 	6,  // 5: raftboard.board.v1.Post.sidecar:type_name -> raftboard.board.v1.Sidecar
-	3,  // 6: raftboard.board.v1.Message.author:type_name -> raftboard.board.v1.Author
-	0,  // 7: raftboard.board.v1.Message.kind:type_name -> raftboard.board.v1.MessageKind
-	9,  // 8: raftboard.board.v1.Posted.message:type_name -> raftboard.board.v1.Message
-	6,  // 9: raftboard.board.v1.Posted.sidecar:type_name -> raftboard.board.v1.Sidecar
-	14, // 10: raftboard.board.v1.Posted.digest:type_name -> raftboard.board.v1.Digest
-	11, // 11: raftboard.board.v1.Posted.archived:type_name -> raftboard.board.v1.Archived
-	19, // 12: raftboard.board.v1.ImportWatermarks.watermarks:type_name -> raftboard.board.v1.Watermark
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	9,  // 6: raftboard.board.v1.MarkRead.job:type_name -> raftboard.board.v1.AttemptRef
+	9,  // 7: raftboard.board.v1.MarkRead.held:type_name -> raftboard.board.v1.AttemptRef
+	3,  // 8: raftboard.board.v1.Message.author:type_name -> raftboard.board.v1.Author
+	0,  // 9: raftboard.board.v1.Message.kind:type_name -> raftboard.board.v1.MessageKind
+	8,  // 10: raftboard.board.v1.Message.from_item:type_name -> raftboard.board.v1.ItemRef
+	8,  // 11: raftboard.board.v1.Message.to_items:type_name -> raftboard.board.v1.ItemRef
+	11, // 12: raftboard.board.v1.Posted.message:type_name -> raftboard.board.v1.Message
+	6,  // 13: raftboard.board.v1.Posted.sidecar:type_name -> raftboard.board.v1.Sidecar
+	16, // 14: raftboard.board.v1.Posted.digest:type_name -> raftboard.board.v1.Digest
+	13, // 15: raftboard.board.v1.Posted.archived:type_name -> raftboard.board.v1.Archived
+	21, // 16: raftboard.board.v1.ImportWatermarks.watermarks:type_name -> raftboard.board.v1.Watermark
+	17, // [17:17] is the sub-list for method output_type
+	17, // [17:17] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_transcript_proto_init() }
@@ -1801,7 +1988,7 @@ func file_fsm_pb_transcript_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_transcript_proto_rawDesc), len(file_fsm_pb_transcript_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -27,15 +27,21 @@ const (
 // InboxQuery asks for the messages that mention a name or answer its messages, the oldest first. It moves no read
 // position: MarkRead does.
 type InboxQuery struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                    // "": the caller. Messages are not private
-	After         *uint64                `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`                           // a message; absent: the name's read position, or 0 with answers_to or questions
-	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                                 // 20, at most 200; a page also ends at 256 KiB of text
-	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                 // how long the node may wait for a first message: 0 to 600,000. It may answer earlier
-	AnswersTo     uint64                 `protobuf:"varint,5,opt,name=answers_to,json=answersTo,proto3" json:"answers_to,omitempty"`        // instead: what others have answered to this message
-	Questions     bool                   `protobuf:"varint,6,opt,name=questions,proto3" json:"questions,omitempty"`                         // instead: the messages to "human" that no person has answered
-	Loop          string                 `protobuf:"bytes,7,opt,name=loop,proto3" json:"loop,omitempty"`                                    // leave out what this loop sent, and the replies to the name's other live loops
-	ReadAhead     []uint64               `protobuf:"varint,8,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // with after: messages to leave out, at most 64. Without after, those that the name has marked are
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                    // "": the caller. Messages are not private
+	After     *uint64                `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`                           // a message; absent: the name's read position, or 0 with answers_to or questions
+	Limit     uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                                 // 20, at most 200; a page also ends at 256 KiB of text
+	WaitMs    int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                 // how long the node may wait for a first message: 0 to 600,000. It may answer earlier
+	AnswersTo uint64                 `protobuf:"varint,5,opt,name=answers_to,json=answersTo,proto3" json:"answers_to,omitempty"`        // instead: what others have answered to this message
+	Questions bool                   `protobuf:"varint,6,opt,name=questions,proto3" json:"questions,omitempty"`                         // instead: the messages to "human" that no person has answered
+	Loop      string                 `protobuf:"bytes,7,opt,name=loop,proto3" json:"loop,omitempty"`                                    // leave out what this loop sent, and the replies to the name's other live loops
+	ReadAhead []uint64               `protobuf:"varint,8,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // with after: messages to leave out, at most 64. Without after, those that the name has marked are
+	// These have no effect below feature level 4.
+	// The caller was started for this attempt; generation 0 is the latest. It has a read position of its own, and gets
+	// the item's messages, and what was sent to its name or to all since the attempt began.
+	Job           *pb.AttemptRef `protobuf:"bytes,9,opt,name=job,proto3" json:"job,omitempty"`
+	HeldBy        string         `protobuf:"bytes,10,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                 // a loop: add the messages of the items that it holds
+	AfterHeld     *uint64        `protobuf:"varint,11,opt,name=after_held,json=afterHeld,proto3,oneof" json:"after_held,omitempty"` // without job: after, for those; absent: the read position of each attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -126,11 +132,34 @@ func (x *InboxQuery) GetReadAhead() []uint64 {
 	return nil
 }
 
+func (x *InboxQuery) GetJob() *pb.AttemptRef {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *InboxQuery) GetHeldBy() string {
+	if x != nil {
+		return x.HeldBy
+	}
+	return ""
+}
+
+func (x *InboxQuery) GetAfterHeld() uint64 {
+	if x != nil && x.AfterHeld != nil {
+		return *x.AfterHeld
+	}
+	return 0
+}
+
 type InboxAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*ProjectRow          `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`                                   // with their sidecars
 	More          uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`                                  // messages behind these, counted up to 1,000
-	ReadThrough   uint64                 `protobuf:"varint,3,opt,name=read_through,json=readThrough,proto3" json:"read_through,omitempty"` // the name's read position
+	ReadThrough   uint64                 `protobuf:"varint,3,opt,name=read_through,json=readThrough,proto3" json:"read_through,omitempty"` // the read position of the name, or of the job
+	Job           *pb.AttemptRef         `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`                                     // give these two to MarkRead
+	Held          []*pb.AttemptRef       `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -186,6 +215,20 @@ func (x *InboxAnswer) GetReadThrough() uint64 {
 	return 0
 }
 
+func (x *InboxAnswer) GetJob() *pb.AttemptRef {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *InboxAnswer) GetHeld() []*pb.AttemptRef {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
 // NewsQuery asks what the caller should hear of. The answer holds counts, ids and names, and no stored text but the
 // keys of lost locks. Give its rev to MarkRead, or as after_rev, and each piece of news comes once.
 type NewsQuery struct {
@@ -195,6 +238,8 @@ type NewsQuery struct {
 	Loop          string                 `protobuf:"bytes,3,opt,name=loop,proto3" json:"loop,omitempty"`                                            // whose lost leases to report, and whose own messages to leave out
 	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                         // how long the node may wait for fresh news: 0 to 600,000. It may answer earlier
 	ReadAhead     []uint64               `protobuf:"varint,5,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"`         // with after_message, as in InboxQuery
+	Job           *pb.AttemptRef         `protobuf:"bytes,6,opt,name=job,proto3" json:"job,omitempty"`                                              // as in InboxQuery
+	HeldBy        string                 `protobuf:"bytes,7,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                          // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -262,6 +307,20 @@ func (x *NewsQuery) GetReadAhead() []uint64 {
 		return x.ReadAhead
 	}
 	return nil
+}
+
+func (x *NewsQuery) GetJob() *pb.AttemptRef {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *NewsQuery) GetHeldBy() string {
+	if x != nil {
+		return x.HeldBy
+	}
+	return ""
 }
 
 type NewsAnswer struct {
@@ -902,7 +961,7 @@ var File_transport_pb_team_proto protoreflect.FileDescriptor
 
 const file_transport_pb_team_proto_rawDesc = "" +
 	"\n" +
-	"\x17transport/pb/team.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1dtransport/pb/transcript.proto\"\xe4\x01\n" +
+	"\x17transport/pb/team.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x17fsm/pb/transcript.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1dtransport/pb/transcript.proto\"\xe2\x02\n" +
 	"\n" +
 	"InboxQuery\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
@@ -914,19 +973,29 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\tquestions\x18\x06 \x01(\bR\tquestions\x12\x12\n" +
 	"\x04loop\x18\a \x01(\tR\x04loop\x12\x1d\n" +
 	"\n" +
-	"read_ahead\x18\b \x03(\x04R\treadAheadB\b\n" +
-	"\x06_after\"r\n" +
+	"read_ahead\x18\b \x03(\x04R\treadAhead\x120\n" +
+	"\x03job\x18\t \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x12\x17\n" +
+	"\aheld_by\x18\n" +
+	" \x01(\tR\x06heldBy\x12\"\n" +
+	"\n" +
+	"after_held\x18\v \x01(\x04H\x01R\tafterHeld\x88\x01\x01B\b\n" +
+	"\x06_afterB\r\n" +
+	"\v_after_held\"\xd8\x01\n" +
 	"\vInboxAnswer\x12,\n" +
 	"\x04rows\x18\x01 \x03(\v2\x18.raftboard.v1.ProjectRowR\x04rows\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\rR\x04more\x12!\n" +
-	"\fread_through\x18\x03 \x01(\x04R\vreadThrough\"\xc3\x01\n" +
+	"\fread_through\x18\x03 \x01(\x04R\vreadThrough\x120\n" +
+	"\x03job\x18\x04 \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x122\n" +
+	"\x04held\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttemptRefR\x04held\"\x8e\x02\n" +
 	"\tNewsQuery\x12 \n" +
 	"\tafter_rev\x18\x01 \x01(\x04H\x00R\bafterRev\x88\x01\x01\x12(\n" +
 	"\rafter_message\x18\x02 \x01(\x04H\x01R\fafterMessage\x88\x01\x01\x12\x12\n" +
 	"\x04loop\x18\x03 \x01(\tR\x04loop\x12\x17\n" +
 	"\await_ms\x18\x04 \x01(\x03R\x06waitMs\x12\x1d\n" +
 	"\n" +
-	"read_ahead\x18\x05 \x03(\x04R\treadAheadB\f\n" +
+	"read_ahead\x18\x05 \x03(\x04R\treadAhead\x120\n" +
+	"\x03job\x18\x06 \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x12\x17\n" +
+	"\aheld_by\x18\a \x01(\tR\x06heldByB\f\n" +
 	"\n" +
 	"_after_revB\x10\n" +
 	"\x0e_after_message\"\x8a\x03\n" +
@@ -1003,38 +1072,43 @@ func file_transport_pb_team_proto_rawDescGZIP() []byte {
 
 var file_transport_pb_team_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_transport_pb_team_proto_goTypes = []any{
-	(*InboxQuery)(nil),  // 0: raftboard.v1.InboxQuery
-	(*InboxAnswer)(nil), // 1: raftboard.v1.InboxAnswer
-	(*NewsQuery)(nil),   // 2: raftboard.v1.NewsQuery
-	(*NewsAnswer)(nil),  // 3: raftboard.v1.NewsAnswer
-	(*SentBack)(nil),    // 4: raftboard.v1.SentBack
-	(*PlanChange)(nil),  // 5: raftboard.v1.PlanChange
-	(*LocksQuery)(nil),  // 6: raftboard.v1.LocksQuery
-	(*LocksAnswer)(nil), // 7: raftboard.v1.LocksAnswer
-	(*WhoQuery)(nil),    // 8: raftboard.v1.WhoQuery
-	(*WhoAnswer)(nil),   // 9: raftboard.v1.WhoAnswer
-	(*WhoRow)(nil),      // 10: raftboard.v1.WhoRow
-	(*ProjectRow)(nil),  // 11: raftboard.v1.ProjectRow
-	(*pb.Ended)(nil),    // 12: raftboard.board.v1.Ended
-	(*pb.PathLock)(nil), // 13: raftboard.board.v1.PathLock
-	(*ProcessRow)(nil),  // 14: raftboard.v1.ProcessRow
-	(*AttemptRow)(nil),  // 15: raftboard.v1.AttemptRow
+	(*InboxQuery)(nil),    // 0: raftboard.v1.InboxQuery
+	(*InboxAnswer)(nil),   // 1: raftboard.v1.InboxAnswer
+	(*NewsQuery)(nil),     // 2: raftboard.v1.NewsQuery
+	(*NewsAnswer)(nil),    // 3: raftboard.v1.NewsAnswer
+	(*SentBack)(nil),      // 4: raftboard.v1.SentBack
+	(*PlanChange)(nil),    // 5: raftboard.v1.PlanChange
+	(*LocksQuery)(nil),    // 6: raftboard.v1.LocksQuery
+	(*LocksAnswer)(nil),   // 7: raftboard.v1.LocksAnswer
+	(*WhoQuery)(nil),      // 8: raftboard.v1.WhoQuery
+	(*WhoAnswer)(nil),     // 9: raftboard.v1.WhoAnswer
+	(*WhoRow)(nil),        // 10: raftboard.v1.WhoRow
+	(*pb.AttemptRef)(nil), // 11: raftboard.board.v1.AttemptRef
+	(*ProjectRow)(nil),    // 12: raftboard.v1.ProjectRow
+	(*pb.Ended)(nil),      // 13: raftboard.board.v1.Ended
+	(*pb.PathLock)(nil),   // 14: raftboard.board.v1.PathLock
+	(*ProcessRow)(nil),    // 15: raftboard.v1.ProcessRow
+	(*AttemptRow)(nil),    // 16: raftboard.v1.AttemptRow
 }
 var file_transport_pb_team_proto_depIdxs = []int32{
-	11, // 0: raftboard.v1.InboxAnswer.rows:type_name -> raftboard.v1.ProjectRow
-	12, // 1: raftboard.v1.NewsAnswer.lost:type_name -> raftboard.board.v1.Ended
-	4,  // 2: raftboard.v1.NewsAnswer.sent_back:type_name -> raftboard.v1.SentBack
-	5,  // 3: raftboard.v1.NewsAnswer.plan:type_name -> raftboard.v1.PlanChange
-	13, // 4: raftboard.v1.LocksAnswer.locks:type_name -> raftboard.board.v1.PathLock
-	13, // 5: raftboard.v1.LocksAnswer.waiting:type_name -> raftboard.board.v1.PathLock
-	10, // 6: raftboard.v1.WhoAnswer.rows:type_name -> raftboard.v1.WhoRow
-	14, // 7: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
-	15, // 8: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	11, // 0: raftboard.v1.InboxQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	12, // 1: raftboard.v1.InboxAnswer.rows:type_name -> raftboard.v1.ProjectRow
+	11, // 2: raftboard.v1.InboxAnswer.job:type_name -> raftboard.board.v1.AttemptRef
+	11, // 3: raftboard.v1.InboxAnswer.held:type_name -> raftboard.board.v1.AttemptRef
+	11, // 4: raftboard.v1.NewsQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	13, // 5: raftboard.v1.NewsAnswer.lost:type_name -> raftboard.board.v1.Ended
+	4,  // 6: raftboard.v1.NewsAnswer.sent_back:type_name -> raftboard.v1.SentBack
+	5,  // 7: raftboard.v1.NewsAnswer.plan:type_name -> raftboard.v1.PlanChange
+	14, // 8: raftboard.v1.LocksAnswer.locks:type_name -> raftboard.board.v1.PathLock
+	14, // 9: raftboard.v1.LocksAnswer.waiting:type_name -> raftboard.board.v1.PathLock
+	10, // 10: raftboard.v1.WhoAnswer.rows:type_name -> raftboard.v1.WhoRow
+	15, // 11: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
+	16, // 12: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_team_proto_init() }
