@@ -31,7 +31,7 @@ func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 // ForgetLane reports whether the board asked for the key's lane to be freed after use. It is false for nil.
 func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
 
-// Track returns a connection that keeps the Replay and the FailedRead of each call's request up to date.
+// Track returns a connection that keeps the Replay and the FailedRead of each call's request up to date, and serves WithReport.
 func Track(conn inprocess.Conn) inprocess.Conn { return requestConn{conn} }
 
 type requestConn struct{ inprocess.Conn }
@@ -45,7 +45,7 @@ func (c requestConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wir
 }
 
 func (c requestConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
-	response := c.Conn.Apply(ctx, request)
+	response := c.applyWithReport(ctx, request)
 	r, _ := ctx.Value(replayKey{}).(*Replay)
 	if r == nil || r.key != request.GetCommand().GetIdempotencyKey() {
 		return response

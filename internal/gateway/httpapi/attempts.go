@@ -10,6 +10,10 @@ func attemptRoutes() group {
 		{method: "GET", path: onBoard + "/logs", id: "getLogs", summary: "List the attempts at an item, with the output of one",
 			handler: handle(getLogs), answer: `rev:int key status attempts:[Attempt] sums:{number} generation:int pieces:[LogPiece]
 				next_stdout:int next_stderr:int more:bool logs_off:bool`},
+		{method: "POST", path: onBoard + "/claims/{lease}/report", id: "reportClaim", summary: "Store the output, progress and counts of an attempt; this renews nothing",
+			handler: handle(reportClaim), answer: "outcome key generation:int logs_off:bool"},
+		{method: "POST", path: onBoard + "/claims/report", id: "reportBatch", summary: "Report on several attempts in one commit",
+			handler: handle(reportBatch), answer: "...BatchOutcomes logs_off:bool"},
 		{method: "GET", path: onBoard + "/runs", id: "listRuns", summary: "Count the items of each run of nested keys, such as claims/monday/**",
 			handler: handle(listRuns), answer: "rev:int runs:[Run] next?"},
 	}, shapes: shapes{

@@ -43,10 +43,11 @@ func (in nextBatch) request() lease.Request {
 func claimBatch(q *request, in *struct {
 	inLoop
 	nextBatch
-	Wait     int64  `json:"wait_ms" doc:"How long to wait in line for the first item, at most 600000."`
-	BodyLoop string `json:"loop" doc:"The same as the parameter. A batch without a loop or agent name gets a loop of its own."`
+	Wait     int64    `json:"wait_ms" doc:"How long to wait in line for the first item, at most 600000."`
+	BodyLoop string   `json:"loop" doc:"The same as the parameter. A batch without a loop or agent name gets a loop of its own."`
+	Process  *process `json:"process" doc:"Where you run, for the loop that this claim opens."`
 }) (jsonform.Object, error) {
-	who, err := q.claimant(in.inLoop, in.BodyLoop)
+	who, err := q.claimant(in.inLoop, in.BodyLoop, in.Process)
 	switch {
 	case err != nil:
 		return nil, err
@@ -77,6 +78,16 @@ type ending struct {
 	Release  *release    `json:"release" doc:"Give the lease back, or postpone the item."`
 }
 
+func (in ending) report() *report {
+	switch {
+	case in.Complete != nil:
+		return in.Complete.Report
+	case in.Fail != nil:
+		return in.Fail.Report
+	}
+	return in.Release.Report
+}
+
 func finishBatch(q *request, in *struct {
 	Items []ending `json:"items" required:"true" doc:"From 1 to 256 items. One that is refused leaves the others standing."`
 	nextBatch
@@ -85,12 +96,18 @@ func finishBatch(q *request, in *struct {
 		return nil, badRequest("next", "name a pattern in next", "count, ttl_ms, max_attempts, time_limit_ms and retries_alone are for the claim of the next items")
 	}
 	endings, handles := make([]lease.Ending, len(in.Items)), make([]lease.Handle, len(in.Items))
+	reports := make([]*report, len(in.Items))
 	for i, item := range in.Items {
 		var err error
 		if endings[i], err = q.parseEnding(fmt.Sprintf("items[%d]", i), item); err != nil {
 			return nil, err
 		}
-		handles[i] = endings[i].Handle
+		handles[i], reports[i] = endings[i].Handle, item.report()
+	}
+	if len(endings) <= lease.MaxBatch { // a longer list is refused below, and must not cost a read for each log first
+		if err := q.carry(handles, reports); err != nil {
+			return nil, err
+		}
 	}
 	count := len(endings)
 	if in.Count != nil {

@@ -49,8 +49,9 @@ func claim(q *request, in *struct {
 	Attempts uint32   `json:"max_attempts" doc:"Park the item if this attempt has this number or a higher one, and ends without a completion or a refund."`
 	Limit    int64    `json:"time_limit_ms" doc:"The attempt fails this long after the grant, even if you renew the lease."`
 	BodyLoop string   `json:"loop" doc:"The same as the parameter. A claim without a loop or agent name gets a loop of its own."`
+	Process  *process `json:"process" doc:"Where you run, for the loop that this claim opens."`
 }) (jsonform.Object, error) {
-	who, err := q.claimant(in.inLoop, in.BodyLoop)
+	who, err := q.claimant(in.inLoop, in.BodyLoop, in.Process)
 	if err != nil {
 		return nil, err
 	}
@@ -73,11 +74,16 @@ func claim(q *request, in *struct {
 }
 
 // claimant is who for a claim, which may name its loop in the body too.
-func (q *request) claimant(in inLoop, bodyLoop string) (lease.Caller, error) {
+func (q *request) claimant(in inLoop, bodyLoop string, p *process) (lease.Caller, error) {
 	if in.Loop != "" && bodyLoop != "" {
 		return lease.Caller{}, badRequest("loop", "name it once", "both the URL and the body name a loop")
 	}
-	return q.who(inLoop{Loop: cmp.Or(in.Loop, bodyLoop)}), nil
+	who := q.who(inLoop{Loop: cmp.Or(in.Loop, bodyLoop)})
+	if who.Loop != "" && p != nil {
+		return lease.Caller{}, badRequest("process", "send it with POST /loops instead", "a loop names its process when it is opened")
+	}
+	who.Process = p.message()
+	return who, nil
 }
 
 func (q *request) grantJSON(g lease.Grant) jsonform.Object {
@@ -161,9 +167,12 @@ type onClaim struct {
 	Handle string `path:"lease" doc:"The lease of a claim's answer."`
 }
 
-func (in onClaim) write(q *request, send func(lease.Caller, lease.Handle) (*boardpb.Result, error)) (jsonform.Object, error) {
+func (in onClaim) write(q *request, last *report, send func(lease.Caller, lease.Handle) (*boardpb.Result, error)) (jsonform.Object, error) {
 	h, err := q.parseLease(&in.Handle)
 	if err != nil {
+		return nil, err
+	}
+	if err := q.carry([]lease.Handle{*h}, []*report{last}); err != nil {
 		return nil, err
 	}
 	return written(send(q.holder(), *h))
@@ -178,7 +187,7 @@ func renewClaim(q *request, in *struct {
 	onClaim
 	Extend *int64 `json:"extend_ms" doc:"How long the lease lives from now. The default is its ttl_ms."`
 }) (jsonform.Object, error) {
-	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+	return in.write(q, nil, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		return q.loops.Heartbeat(q.ctx, who, h, in.Extend)
 	})
 }
@@ -189,15 +198,18 @@ type (
 		Result     jsonform.Raw `json:"result" doc:"Any JSON value."`
 		ResultsKey string       `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
 		Cites      []string     `json:"cites" doc:"References to what the result rests on."`
+		lastReport
 	}
 	failure struct {
 		Reason     string `json:"reason" doc:"The next claimant is told this."`
 		RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
 		Park       bool   `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+		lastReport
 	}
 	release struct {
 		Refund     bool  `json:"refund" doc:"Do not count this claim as an attempt."`
 		RetryAfter int64 `json:"retry_after_ms" doc:"How long nobody can claim the item. With it, this claim never counts as an attempt."`
+		lastReport
 	}
 )
 
@@ -227,7 +239,7 @@ func completeClaim(q *request, in *struct {
 		return nil, badRequest("time_limit_ms", "name a pattern in next", "time_limit_ms is for the claim of the next item")
 	}
 	var done lease.Completed
-	o, err := in.write(q, func(who lease.Caller, h lease.Handle) (_ *boardpb.Result, err error) {
+	o, err := in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (_ *boardpb.Result, err error) {
 		op := in.op()
 		if in.Next == "" {
 			return q.loops.Complete(q.ctx, who, h, op)
@@ -253,7 +265,7 @@ func failClaim(q *request, in *struct {
 	onClaim
 	failure
 }) (jsonform.Object, error) {
-	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+	return in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		return q.loops.Fail(q.ctx, who, h, in.op())
 	})
 }
@@ -262,7 +274,7 @@ func releaseClaim(q *request, in *struct {
 	onClaim
 	release
 }) (jsonform.Object, error) {
-	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+	return in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		if in.RetryAfter != 0 {
 			return q.loops.Postpone(q.ctx, who, h, in.RetryAfter)
 		}

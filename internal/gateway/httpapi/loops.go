@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/jsonform"
 )
 
@@ -21,14 +22,38 @@ func loopRoutes() group {
 	}}
 }
 
+// process says where a caller runs.
+type process struct {
+	Host string  `json:"host" required:"true" doc:"At most 64 letters, digits, dots, dashes and underscores."`
+	Pid  uint32  `json:"pid" doc:"The id of the process."`
+	Slot *uint32 `json:"slot" doc:"Which of the worker's slots this is, from 0."`
+}
+
+func (in *process) message() *boardpb.Process {
+	if in == nil {
+		return nil
+	}
+	return &boardpb.Process{Host: in.Host, Pid: in.Pid, Slot: in.Slot}
+}
+
 func openLoop(q *request, in *struct {
-	Nonce  string `json:"nonce" doc:"The same nonce gives the same loop while it lives. An agent's name is its nonce."`
-	TTL    int64  `json:"ttl_ms" doc:"How long the loop may be silent. The default is 30000."`
-	Label  string `json:"label" doc:"Shown in the loop's events."`
-	Parent string `json:"parent" doc:"The loop that started this one."`
+	Nonce   string `json:"nonce" doc:"The same nonce gives the same loop while it lives. An agent's name is its nonce."`
+	TTL     int64  `json:"ttl_ms" doc:"How long the loop may be silent. The default is 30000."`
+	Label   string `json:"label" doc:"Shown in the loop's events."`
+	Parent  string `json:"parent" doc:"The loop that started this one."`
+	Process *struct {
+		process
+		WorkerID string `json:"worker_id" doc:"The same in all loops of a worker, and new at each start; at most 32 characters, as in host. It needs pattern."`
+		Pattern  string `json:"pattern" doc:"The items that the worker takes. Its claims may then answer left_to_others or backing_off."`
+		Alone    bool   `json:"backs_off_alone" doc:"Back off after a series of failures even if no other worker does better."`
+	} `json:"process" doc:"Where the loop's holder runs. Below feature level 4 it is left out."`
 }) (jsonform.Object, error) {
 	op := &boardpb.LoopOpen{Nonce: in.Nonce, TtlMs: in.TTL, Label: in.Label, ParentLoop: in.Parent}
-	return written(q.board.Do(q.ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}}))
+	if p := in.Process; p != nil {
+		op.Process = p.message()
+		op.Process.WorkerId, op.Process.Pattern, op.Process.BacksOffAlone = p.WorkerID, p.Pattern, p.Alone
+	}
+	return written(lease.OpenLoop(q.ctx, q.board, op))
 }
 
 type loopPath struct {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"reflect"
+	"slices"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -36,7 +37,8 @@ func queueRoutes() group {
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule] sums?:{number}"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
-			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool"},
+			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
+				" all_done?:bool counts?:Counts"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
@@ -145,8 +147,13 @@ func getQueue(q *request, in *struct {
 func listResults(q *request, in *struct {
 	queuePattern
 	itemPage
-	Unfinished bool `query:"unfinished" doc:"Also list the items that are not done, in the member unfinished."`
+	Unfinished bool    `query:"unfinished" doc:"Also list the items that are not done, in the member unfinished."`
+	WaitMs     *millis `query:"wait_ms" doc:"First wait until no item can end by itself and the queue is not open; at most 600,000. The answer then has all_done."`
 }) (jsonform.Object, error) {
+	ended, err := q.awaitResults(in.Pattern, in.WaitMs)
+	if err != nil {
+		return nil, err
+	}
 	query := &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After, Unfinished: in.Unfinished}
 	page, read, err := q.board.ResultsPage(q.ctx, query, q.readOptions(in.reading))
 	if err != nil {
@@ -169,7 +176,7 @@ func listResults(q *request, in *struct {
 		o.Add("unfinished", jsonform.Each(unfinished, jsonform.ItemWithStatus))
 	}
 	o.AddSet("next", page.Next)
-	return append(o, jsonform.Removed(page.Removed)...), nil
+	return slices.Concat(o, jsonform.Removed(page.Removed), ended), nil
 }
 
 // purgeItems takes its steps under keys that follow from the caller's, which Board.Purge cannot do. A

@@ -89,7 +89,8 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 		}
 		return err == nil && len(got.Grants) == 0, err
 	})
-	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 {
+	passedOver := got.Missing.GetField() == boardpb.FieldLeftToOthers || got.Missing.GetField() == boardpb.FieldBackingOff
+	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 || passedOver {
 		return got, err
 	}
 	return ls.awaitBatch(ctx, who, req, count)

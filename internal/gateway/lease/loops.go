@@ -8,6 +8,8 @@ import (
 	"time"
 	"weak"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
@@ -35,6 +37,8 @@ type Caller struct {
 	TTL    time.Duration // of the agent's loop if it has to be opened; 0: AgentTTL
 	Renew  bool          // using the agent's loop also renews its leases, at most once a second
 	Key    string        // the idempotency key of a claim or of its end; one in the context is ignored
+
+	Process *boardpb.Process // of a loop that has to be opened
 }
 
 func (c Caller) board() *client.Board {
@@ -63,6 +67,7 @@ type Loops struct {
 type cacheKey struct {
 	client       weak.Pointer[client.Client] // stands for the principal
 	board, agent string
+	process      string // a private loop must not show the host of another caller
 }
 
 type cached struct {
@@ -80,7 +85,10 @@ type spare struct {
 
 // update runs change on the caller's entry, under the lock.
 func (ls *Loops) update(who Caller, change func(*cached)) {
-	key := cacheKey{weak.Make(who.Client), who.Board, who.Agent}
+	key := cacheKey{client: weak.Make(who.Client), board: who.Board, agent: who.Agent}
+	if who.Agent == "" && who.Process != nil {
+		key.process = who.Process.String()
+	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	entry, known := ls.cache[key]
@@ -97,17 +105,44 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 	ls.cache[key] = entry
 }
 
+// OpenLoop opens a loop. Below feature level 4 it does so without the process.
+func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boardpb.Result, error) {
+	res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
+	// A key seems reused if its first try arrived before the level rose.
+	if op.Process != nil && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
+		plain := proto.CloneOf(op)
+		plain.Process = nil
+		return OpenLoop(ctx, b, plain)
+	}
+	return res, err
+}
+
+// open opens a loop on the way to a request's own command, whose idempotency key it must not use.
+func (c Caller) open(ctx context.Context, b *client.Board, nonce, label string, ttl time.Duration) (id string, err error) {
+	if c.Process != nil {
+		op := &boardpb.LoopOpen{Nonce: nonce, Label: label, TtlMs: ttl.Milliseconds(), Process: c.Process}
+		res, err := OpenLoop(client.WithIdempotencyKey(ctx, ""), b, op)
+		return res.GetLoop(), err
+	}
+	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: nonce, Label: label, TTL: ttl, Manual: true})
+	if err != nil {
+		return "", err
+	}
+	return loop.ID(), nil
+}
+
 // openAgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
 // commit, which Loops.With saves.
-func openAgentLoop(ctx context.Context, b *client.Board, name string, ttl time.Duration) (*client.Loop, error) {
+func openAgentLoop(ctx context.Context, who Caller) (*client.Loop, error) {
+	b, name := who.board(), who.Agent
 	if name == "" {
 		return nil, badRequest("loop", "this call needs to know which agent makes it", "send the header Raftboard-Agent with a name that only this agent uses")
 	}
-	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: name, Label: name, TTL: cmp.Or(ttl, AgentTTL), Manual: true})
+	id, err := who.open(ctx, b, name, name, cmp.Or(who.TTL, AgentTTL))
 	if err != nil {
 		return nil, err
 	}
-	return b.AttachLoop(loop.ID()), nil
+	return b.AttachLoop(id), nil
 }
 
 // With calls use with the caller's attached loop. If an agent's loop turns out to have ended, it
@@ -125,7 +160,7 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 			return err
 		}
 	}
-	loop, err := openAgentLoop(ctx, who.board(), who.Agent, who.TTL)
+	loop, err := openAgentLoop(ctx, who)
 	if err != nil {
 		return err
 	}
@@ -155,7 +190,7 @@ func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
 	loop := who.board().AttachLoop(id)
 	_, err := loop.Keepalive(ctx)
 	if err == nil && hasEnded(loop) { // another node may have opened its successor, which holds leases
-		if loop, err = openAgentLoop(ctx, who.board(), who.Agent, who.TTL); err == nil {
+		if loop, err = openAgentLoop(ctx, who); err == nil {
 			ls.update(who, func(c *cached) { c.agentLoop = loop.ID() })
 			_, err = loop.Keepalive(ctx)
 		}
@@ -179,11 +214,11 @@ func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop stri
 	for retries := 2; ; retries, id = retries-1, "" {
 		opened := id == ""
 		if opened {
-			loop, err := who.board().OpenLoop(ctx, client.LoopOptions{Label: "claim", TTL: privateTTL, Manual: true})
+			loop, err := who.open(ctx, who.board(), "", "claim", privateTTL)
 			if err != nil {
 				return err
 			}
-			id = loop.ID()
+			id = loop
 		}
 		empty, err := use(id, opened)
 		if loopGone(err) && retries > 0 {

@@ -1,0 +1,132 @@
+package httpapi
+
+import (
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/caller"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+)
+
+// report is news of one attempt.
+type report struct {
+	Progress *string            `json:"progress" doc:"How far the job is, in at most 512 bytes."`
+	Counts   map[string]float64 `json:"counts" doc:"Totals of this attempt, such as its tokens. An item has at most 16 names."`
+	Log      string             `json:"log" doc:"Text to add to the end of standard error. Unlike output, it is added again if you repeat the report."`
+	Output   []struct {
+		Offset uint64 `json:"offset" required:"true" doc:"The bytes of this stream before the piece. The board skips what it has had."`
+		Text   string `json:"text" doc:"What the job printed."`
+		Data   string `json:"data" doc:"Or its bytes, in base64."`
+		Stdout bool   `json:"stdout" doc:"The default is standard error."`
+	} `json:"output" doc:"Instead of log: up to 128 pieces, in the order of printing."`
+	Quiet          int64  `json:"quiet_ms" doc:"How long ago the job last printed."`
+	Last           *bool  `json:"last" doc:"No more output follows. This is the default in a request that ends the lease."`
+	StdoutIsResult bool   `json:"stdout_is_result" doc:"If the attempt has completed its item, the board drops its standard output."`
+	Shares         string `json:"shares" doc:"The lease of another item of the batch, which has the log and the progress of both."`
+}
+
+// parseReport names a bad member by its path, which begins with at.
+func (q *request) parseReport(at string, h lease.Handle, in *report) (lease.Report, error) {
+	news := &boardpb.AttemptReport{Key: h.Key, Generation: h.Generation, Progress: in.Progress, QuietMs: in.Quiet,
+		Last: in.Last != nil && *in.Last, StdoutIsResult: in.StdoutIsResult}
+	for _, name := range slices.Sorted(maps.Keys(in.Counts)) {
+		news.Counts = append(news.Counts, &boardpb.Count{Name: name, Value: in.Counts[name]})
+	}
+	if in.Log != "" && len(in.Output) > 0 {
+		return lease.Report{}, badRequest(at+"log", "send one of them", "%slog and output exclude each other", at)
+	}
+	for i, piece := range in.Output {
+		data, err := base64.StdEncoding.DecodeString(piece.Data)
+		if err != nil || piece.Data != "" && piece.Text != "" {
+			field := fmt.Sprintf("%soutput[%d].data", at, i)
+			return lease.Report{}, badRequest(field, "send either text, or data in base64", "%s is not base64, or stands beside text", field)
+		}
+		news.Output = append(news.Output, &boardpb.Output{Stdout: piece.Stdout, Offset: piece.Offset, Data: append(data, piece.Text...)})
+	}
+	if in.Shares != "" {
+		carrier, err := q.parseLeaseIn(at+"shares", in.Shares)
+		if err != nil {
+			return lease.Report{}, err
+		}
+		news.SharesKey, news.SharesGeneration = carrier.Key, carrier.Generation
+	}
+	return lease.Report{News: news, Log: in.Log}, nil
+}
+
+func reportClaim(q *request, in *struct {
+	onClaim
+	report
+}) (jsonform.Object, error) {
+	h, err := q.parseLease(&in.Handle)
+	if err != nil {
+		return nil, err
+	}
+	news, err := q.parseReport("", *h, &in.report)
+	if err != nil {
+		return nil, err
+	}
+	results, logsOff, err := lease.SendReports(q.r.Context(), q.board, []lease.Report{news})
+	if err != nil {
+		return nil, err
+	}
+	o, err := written(results[0], nil)
+	o.Add("logs_off", logsOff)
+	return o, err
+}
+
+func reportBatch(q *request, in *struct {
+	Reports []struct {
+		Lease string `json:"lease" required:"true" doc:"The lease of a claim's answer. It may have ended."`
+		report
+	} `json:"reports" required:"true" doc:"From 1 to 1,024 reports, with at most 512 KiB of output. One that is refused leaves the others standing."`
+}) (_ jsonform.Object, err error) {
+	if n := len(in.Reports); n < 1 || n > boardpb.MaxReports {
+		return nil, badRequest("reports", "skip an empty request, and split a long one", "a request has 1 to %d reports, not %d", boardpb.MaxReports, n)
+	}
+	handles, reports := make([]lease.Handle, len(in.Reports)), make([]lease.Report, len(in.Reports))
+	for i, one := range in.Reports {
+		at := fmt.Sprintf("reports[%d].", i)
+		if handles[i], err = q.parseLeaseIn(at+"lease", one.Lease); err != nil {
+			return nil, err
+		}
+		if reports[i], err = q.parseReport(at, handles[i], &one.report); err != nil {
+			return nil, err
+		}
+	}
+	results, logsOff, err := lease.SendReports(q.r.Context(), q.board, reports)
+	if err != nil {
+		return nil, err
+	}
+	return append(q.outcomesJSON(handles, results), jsonform.Obj("logs_off", logsOff)...), nil
+}
+
+// lastReport is embedded in each way to end a lease.
+type lastReport struct {
+	Report *report `json:"report" doc:"The attempt's last news, stored in the same commit. What the board would refuse of it is left out."`
+}
+
+// carry makes reports ride on the command that ends their leases. Each handle has one, or nil.
+func (q *request) carry(handles []lease.Handle, given []*report) error {
+	var reports []lease.Report
+	for i, in := range given {
+		if in == nil {
+			continue
+		}
+		one, err := q.parseReport("report.", handles[i], in)
+		if err != nil {
+			return err
+		}
+		one.News.Last = in.Last == nil || *in.Last
+		reports = append(reports, one)
+	}
+	if len(reports) == 0 {
+		return nil
+	}
+	rider, err := lease.LastReports(q.r.Context(), q.board, reports)
+	q.ctx = caller.WithReport(q.ctx, rider)
+	return err
+}

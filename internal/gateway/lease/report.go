@@ -1,0 +1,108 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/logtail"
+	wirepb "raftboard/transport/pb"
+)
+
+// Report is news of an attempt. Its Log goes behind the standard error that the board has, so that a script need not count bytes.
+type Report struct {
+	News *boardpb.AttemptReport
+	Log  string
+}
+
+// SendReports stores reports in one commit, and returns an answer for each.
+func SendReports(ctx context.Context, b *client.Board, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
+	attempts, err := placeLogs(ctx, b, reports, false)
+	if err != nil {
+		return nil, false, err
+	}
+	res, err := b.Report(ctx, attempts...)
+	if err != nil {
+		return nil, false, err
+	}
+	refusals := res.Results // in the order of the reports
+	for _, a := range attempts {
+		answer := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.Key, Generation: a.Generation}
+		if len(refusals) > 0 && refusals[0].Key == a.Key && refusals[0].Generation == a.Generation {
+			answer, refusals = refusals[0], refusals[1:]
+		}
+		results = append(results, answer)
+	}
+	return results, res.Field == boardpb.FieldLogsOff, nil
+}
+
+// LastReports prepares reports for caller.WithReport. It sends ahead those that one command cannot carry.
+func LastReports(ctx context.Context, b *client.Board, reports []Report) (*boardpb.Report, error) {
+	attempts, err := placeLogs(ctx, b, reports, true)
+	if err != nil {
+		return nil, err
+	}
+	rider, size := &boardpb.Report{}, 0
+	for _, a := range attempts {
+		more := outputBytes(a)
+		if size > 0 && size+more > boardpb.MaxReportBytes {
+			if _, err := b.Report(inprocess.Patient(ctx), rider.Attempts...); err != nil && !final(err) {
+				return nil, err
+			}
+			rider, size = &boardpb.Report{}, 0
+		}
+		rider.Attempts, size = append(rider.Attempts, a), size+more
+	}
+	return rider, nil
+}
+
+func outputBytes(a *boardpb.AttemptReport) (n int) {
+	for _, piece := range a.Output {
+		n += len(piece.Data)
+	}
+	return n
+}
+
+// placeLogs turns each Log into a piece, and cuts pieces to what the board keeps, so that a script may send a whole file.
+func placeLogs(ctx context.Context, b *client.Board, reports []Report, ending bool) ([]*boardpb.AttemptReport, error) {
+	attempts, seen := make([]*boardpb.AttemptReport, len(reports)), map[Handle]bool{}
+	for i, r := range reports {
+		id := Handle{Key: r.News.Key, Generation: r.News.Generation}
+		if seen[id] && !ending { // both would get the same offset and the same answer
+			return nil, badRequest("reports", "two reports name the same lease of "+id.Key, "join them into one")
+		}
+		attempts[i], seen[id] = r.News, true
+	}
+	return attempts, sideBySide(len(reports), func(i int) error {
+		err := reports[i].placeLog(ctx, b, ending)
+		for j, piece := range attempts[i].Output {
+			attempts[i].Output[j] = logtail.From(piece, max(logtail.End(piece), boardpb.LogTailBytes)-boardpb.LogTailBytes)
+		}
+		// A report never keeps a lease from ending, and the board refuses that of a removed item by itself.
+		if ending && final(err) || errors.Is(err, client.ErrNotFound) {
+			return nil
+		}
+		return err
+	})
+}
+
+func (r Report) placeLog(ctx context.Context, b *client.Board, ending bool) error {
+	if r.Log == "" {
+		return nil
+	}
+	log, _, err := b.Logs(inprocess.Patient(ctx), &wirepb.LogsQuery{Key: r.News.Key, Generation: r.News.Generation, Raw: true}, client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	ownEndings := []boardpb.EndedBy{boardpb.EndedBy_ENDED_BY_COMPLETED, boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_RELEASED}
+	repeated := ending && slices.ContainsFunc(log.Attempts, func(a *wirepb.AttemptRow) bool {
+		return a.Generation == r.News.Generation && slices.Contains(ownEndings, a.EndedBy)
+	})
+	if !repeated {
+		r.News.Output = []*boardpb.Output{{Offset: log.NextStderr, Data: []byte(r.Log)}}
+	}
+	return nil
+}
