@@ -33,10 +33,10 @@ def counts(board):
 
 
 def posted_routes(relay):
-    """The routes of the requests so far, without repeats and the reads that the client makes by itself."""
+    """The routes of the requests so far, without repeats and those that the client makes by itself."""
     requests = dict.fromkeys(relay.requests.queue.copy())
     found = (re.match(rb"POST \S*/claims\S*?(/\w+) ", request) for request in requests)
-    return [match[1].decode() for match in found if match and match[1] != b"/ended"]
+    return [match[1].decode() for match in found if match and match[1] not in (b"/ended", b"/report")]
 
 
 def no_route():

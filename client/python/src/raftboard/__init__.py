@@ -3,12 +3,13 @@
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
-from ._causes import Permanent, RetryAfter, StopWork
+from ._causes import Interrupted, Permanent, RetryAfter, StopWork
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
 from ._inbox import Agent, Message, News, Sent
 from ._lease import AsyncLease, AsyncLock
 from ._locks import Unlocked
+from ._logs import Log, LoggedAttempt, LogPiece
 from ._phases import AsyncPhaseLock
 from ._records import (
     Attempt,
@@ -58,12 +59,16 @@ __all__ = [
     "Gone",
     "Hit",
     "Hits",
+    "Interrupted",
     "Invalidation",
     "Item",
     "ItemResult",
     "Lease",
     "LeaseLost",
     "Lock",
+    "Log",
+    "LogPiece",
+    "LoggedAttempt",
     "Message",
     "Need",
     "News",

@@ -61,6 +61,8 @@ class BatchCalls(QueueCalls):
         endings = []
         not_json: dict[str, Exception] = {}
         for lease, outcome in zip(leases, outcomes, strict=True):
+            if isinstance(outcome, BaseException):
+                lease._held.log_cause(outcome)
             try:
                 endings.append(Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent)))
             except (TypeError, ValueError, RecursionError) as error:
@@ -85,6 +87,7 @@ class BatchCalls(QueueCalls):
         retry_after: float | None = None,
         stop: Flag | None = None,
         time_limit: float | None = None,
+        back_off_alone: bool = False,
     ) -> WorkSummary:
         """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
 
@@ -103,6 +106,6 @@ class BatchCalls(QueueCalls):
             return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         worker = BatchWorker(
-            self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, checked, size
+            self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, checked, size
         )
         return await worker.run(concurrency)

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from ._causes import StopWork, postponement
@@ -10,6 +11,7 @@ from ._engine import now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
 from ._holding import Claim, Hold, failure_reason, release_later, retry_delay
 from ._records import Object, decode, encode, millis
+from ._riding import send_with_reports
 from ._session import MAX_BODY_BYTES, Request, Session, post
 
 MAX_BATCH = 256
@@ -47,7 +49,7 @@ class Ending:
         elif retry_after is None:
             retry_after = retry_delay(hold.grant)
         request = post(
-            f"claims/{handle}/fail", reason=failure_reason(outcome), retry_after_ms=millis(retry_after), park=park
+            f"claims/{handle}/fail", reason=failure_reason(hold, outcome), retry_after_ms=millis(retry_after), park=park
         )
         return cls(hold, request, "failed")
 
@@ -72,12 +74,16 @@ def in_parts(endings: Sequence[Ending]) -> Iterator[list[Ending]]:
 
 
 def finish_request(endings: Sequence[Ending]) -> Request:
+    return Request("POST", FINISH, _joined(endings, [ending.request.body for ending in endings]))
+
+
+def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
     """Join the bodies of the single requests, so that no result is encoded twice."""
     items = []
-    for ending in endings:
+    for ending, body in zip(endings, bodies, strict=True):
         _, handle, verb = ending.request.path.split("/")
-        items.append(b'{"lease":%b,"%b":%b}' % (encode(handle), verb.encode(), ending.request.body))
-    return Request("POST", FINISH, b'{"items":[%b]}' % b",".join(items))
+        items.append(b'{"lease":%b,"%b":%b}' % (encode(handle), verb.encode(), body))
+    return b'{"items":[%b]}' % b",".join(items)
 
 
 async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
@@ -85,7 +91,8 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
     for ending in endings:
         ending.hold.ending = True
     try:
-        answer = await session.send(request)
+        bodies = [(ending.hold.journal, ending.request.body) for ending in endings]
+        answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
     except Error as error:
         if is_unknown_to_node(error) or error.code == "too_large":
             return {}
@@ -236,7 +243,8 @@ class BatchClaim(Claim):
 
     async def _give_back(self, cause: BaseException | None) -> None:
         await self._learn_grants()
-        left = [hold for hold in self.holds if not (hold.ended or hold.reported or hold.loss())]
-        for part in in_parts([Ending(hold, self._release(hold.grant, cause), "given_back") for hold in left]):
+        living = (hold for hold in self.holds if hold.given_up or not hold.loss())
+        left = [hold for hold in living if not (hold.ended or hold.reported)]
+        for part in in_parts([Ending(hold, self._release(hold, cause), "given_back") for hold in left]):
             await send_endings(self.session, part, finish_request(part))
         await super()._give_back(cause)  # It ends what the board has refused, and reports lost leases.

@@ -11,11 +11,11 @@ from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
 from ._causes import Permanent, StopWork, is_interruption, is_stray_cancellation, postponement
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
-from ._holding import ChainedClaim, Hold
+from ._holding import ChainedClaim, Claim, Hold
 from ._lease import AsyncLease
 from ._origin import writes_under
 from ._records import Object
-from ._worker import BaseWorker, ends_worker, passes, some
+from ._worker import BaseWorker, ends_worker, logging_cause, passes, some
 
 
 class BatchJob:
@@ -72,6 +72,16 @@ def next_call(holds: Sequence[Hold]) -> list[Hold]:
     return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
 
 
+def keep_log_for_failures(holds: Sequence[Hold], outcomes: Sequence[Any]) -> None:
+    failed = [
+        hold.journal
+        for hold, outcome in zip(holds, outcomes, strict=True)
+        if hold.ended != "done" and (hold.ended or hold.loss() or isinstance(outcome, BaseException))
+    ]
+    if failed:
+        failed[0].take_over(failed[1:])
+
+
 @dataclass
 class BatchWorker(BaseWorker[BatchClaim]):
     function: Callable[[Sequence[AsyncLease]], Awaitable[list[Any]]]
@@ -84,21 +94,32 @@ class BatchWorker(BaseWorker[BatchClaim]):
     def _new_claim(self, body: Object) -> BatchClaim:
         return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
 
+    async def _acquire(self, claim: Claim) -> None:
+        """Let a slot that waits in line fill its batch first. Under a running limit, each would get a part."""
+        async with self._turn:
+            pass
+        await super()._acquire(claim)
+
     async def _work_through(self, claim: BatchClaim) -> None:
         while (holds := next_call(claim.holds)) and not self._stopping:
             with self._working_on(claim, holds):
                 await self._attempt(claim, tuple(AsyncLease(hold.grant, hold, self.client._run) for hold in holds))
             claim.holds = [hold for hold in claim.holds if hold not in holds]
             # Items that were claimed along with the results would use up their time while a result waits for room.
-            if not claim.holds and self._chains(claim):
+            if not claim.holds and self._chains(claim) and not self._turn.locked():
                 await self.client._run(claim.again())
 
     async def _attempt(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> None:
         fatal: BaseException | None = None
         shared = False  # The call has failed as a whole, so no single item is to blame.
+        holds = [lease._held for lease in leases]
+        holds[0].journal.carry([hold.journal for hold in holds[1:]])
         try:
-            with writes_under([lease._held for lease in leases]):
+            with writes_under(holds), logging_cause(holds[0]):
                 outcomes = await self.function(leases)
+            for hold, outcome in zip(holds, outcomes, strict=True):
+                if isinstance(outcome, BaseException):
+                    hold.journal.write_cause(outcome, f"{hold.name}: ")
             fatal = next((outcome for outcome in outcomes if isinstance(outcome, StopWork)), None)
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
@@ -106,6 +127,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             outcomes, shared = [error] * len(leases), len(leases) > 1
             if isinstance(error, StopWork) or (ends_worker(error) and postponement(error) is None):
                 fatal = error
+        keep_log_for_failures(holds, outcomes)
         if fatal:
             self._stopped = True
         try:

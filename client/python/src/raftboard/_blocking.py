@@ -166,6 +166,9 @@ class Board(Client):
     removed = _call(AsyncBoard.removed)
     claims = _iterate(AsyncBoard.claims)
     counts = _call(AsyncBoard.counts)
+    logs = _call(AsyncBoard.logs)
+    follow_logs = _iterate(AsyncBoard.follow_logs)
+    sums = _call(AsyncBoard.sums)
 
     cancel = _call(AsyncBoard.cancel)
     retry = _call(AsyncBoard.retry)
@@ -234,10 +237,12 @@ class Board(Client):
         retry_after: float | None = None,
         stop: Flag | None = None,
         time_limit: float | None = None,
+        back_off_alone: bool = False,
+        interrupt: bool = False,
     ) -> WorkSummary:
-        threads = JobThreads()
+        threads = JobThreads(interrupt)
         # A job that runs alone may use what belongs to the caller's thread, such as signals or an SQLite connection.
-        in_own_thread = concurrency > 1 or bool(time_limit)
+        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt
 
         async def call(lease: AsyncLease) -> Any:
             job = partial(function, Lease(lease))
@@ -247,7 +252,9 @@ class Board(Client):
                 raise StopWork("Board.work needs a plain function: use AsyncBoard for an async one")
             return result
 
-        worker = Worker(self._async, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, call)
+        worker = Worker(
+            self._async, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, call
+        )
         with closing(threads):
             return drive(worker.run(concurrency))
 
@@ -266,9 +273,11 @@ class Board(Client):
         retry_after: float | None = None,
         stop: Flag | None = None,
         time_limit: float | None = None,
+        back_off_alone: bool = False,
+        interrupt: bool = False,
     ) -> WorkSummary:
-        threads = JobThreads()
-        in_own_thread = concurrency > 1 or bool(time_limit)
+        threads = JobThreads(interrupt)
+        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt
 
         def job(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(tuple(map(Lease, leases)))
@@ -281,7 +290,17 @@ class Board(Client):
             return threads.run(partial(job, leases), BatchJob(leases)) if in_own_thread else job(leases)
 
         worker = BatchWorker(
-            self._async, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, call, size
+            self._async,
+            pattern,
+            ttl,
+            until_empty,
+            max_attempts,
+            retry_after,
+            stop,
+            time_limit,
+            back_off_alone,
+            call,
+            size,
         )
         with closing(threads):
             return drive(worker.run(concurrency))

@@ -9,6 +9,7 @@ from ._deliberation import DeliberationCalls
 from ._inbox import InboxCalls
 from ._keys import KeyCalls
 from ._locks import LockCalls
+from ._logs import LogCalls
 from ._phases import PhaseCalls
 from ._records import Object, encode
 from ._results import ResultCalls
@@ -28,6 +29,7 @@ class AsyncBoard(
     SteeringCalls,
     RuleCalls,
     ResultCalls,
+    LogCalls,
     PhaseCalls,
     AgentCalls,
     InboxCalls,

@@ -3,6 +3,8 @@
 import asyncio
 import inspect
 import math
+import os
+import subprocess
 import traceback
 from itertools import pairwise
 
@@ -17,17 +19,44 @@ class Permanent(Exception):
     """Raise this for an item that no further attempt can help. The item is parked at once."""
 
 
-class RetryAfter(Exception):
-    """Raise this to try the item again after so many seconds, but within a day. The attempt does not count."""
+class Interrupted(BaseException):
+    """`work(interrupt=True)` raises this in a job that must stop. `except Exception` does not catch it."""
 
-    def __init__(self, seconds: float) -> None:
+
+class RetryAfter(Exception):
+    """Raise this to try the item again after so many seconds, but within a day. The attempt does not count.
+
+    The attempt's log keeps the `reason`, and the exception from which you raise this one.
+    """
+
+    def __init__(self, seconds: float, reason: str = "") -> None:
         super().__init__(seconds)
+        self._reason = reason
         if math.isnan(seconds):
             raise ValueError("RetryAfter needs a number of seconds")
         self.seconds = min(max(seconds, 0), MAX_RETRY_AFTER)  # A provider may name any time, even a past one.
 
     def __str__(self) -> str:
-        return f"try again in {self.seconds:g} s"
+        return f"try again in {self.seconds:g} s" + (f": {self._reason}" if self._reason else "")
+
+
+def describe(cause: BaseException) -> str:
+    """Say what went wrong, also for the exceptions whose own text does not."""
+    try:
+        text = str(cause)
+    except Exception:
+        text = ""
+    if isinstance(cause, BaseExceptionGroup):
+        text += ": " + "; ".join(dict.fromkeys(map(describe, cause.exceptions)))
+    elif isinstance(cause, subprocess.CalledProcessError | subprocess.TimeoutExpired):
+        text += "".join(f" | {line}" for output in (cause.stderr, cause.stdout) for line in _lines(output)[-1:])
+    elif not text and (frames := traceback.extract_tb(cause.__traceback__, limit=-1)):
+        text = f"{frames[0].line or frames[0].name} ({os.path.basename(frames[0].filename)}:{frames[0].lineno})"
+    return f"{type(cause).__name__}: {text}"
+
+
+def _lines(output: str | bytes | None) -> list[str]:
+    return (output.decode(errors="replace") if isinstance(output, bytes) else output or "").strip().splitlines()
 
 
 def postponement(cause: BaseException | None) -> float | None:
@@ -44,7 +73,8 @@ def is_interruption(cause: BaseException) -> bool:
         return False
     if isinstance(cause, BaseExceptionGroup):
         return any(map(is_interruption, cause.exceptions))
-    return isinstance(cause, KeyboardInterrupt | GeneratorExit | asyncio.CancelledError) or _from_signal_handler(cause)
+    outside = KeyboardInterrupt | GeneratorExit | asyncio.CancelledError | Interrupted
+    return isinstance(cause, outside) or _from_signal_handler(cause)
 
 
 def is_clean_exit(cause: BaseException | None) -> bool:

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Self
 
 from ._access import find_access, read_given
-from ._config import Config, File, default_timeout, setting, system_user
+from ._config import Config, File, default_timeout, setting, stated_name, system_user
 from ._engine import Engine, Runner, engine
 from ._pin import cluster_of
 from ._records import Object, Result
@@ -33,6 +33,7 @@ class Client:
         server_name: str | None = None,
         incarnation: str | None = None,
         timeout: float | None = None,
+        send_logs: bool = True,
     ) -> None:
         """Prepare a client. The first call connects.
 
@@ -43,19 +44,22 @@ class Client:
 
         The URLs, the authority and the token that are still missing come from the `profile` that
         `raftboard login` has saved, by default the current one, or from a `login` string.
+
+        With `send_logs=False`, neither the lines of `lease.logger` nor tracebacks go to the board.
         """
         given = read_given(url, token, token_file, cacert, cert, key_file, server_name)
         access = find_access(given, profile, login)
         self._config = Config(
             **vars(access),
             board=setting(board, "BOARD") or "default",
-            name=setting(name, "AS") or ("" if access.token or given.cert else system_user()),
+            name=stated_name(name) or ("" if access.token or given.cert else system_user()),
             agent=agent,
             parent_agent=parent_agent,
             server_name=given.server_name,
             token_cluster=cluster_of(access.token_file),
             incarnation=setting(incarnation, "INCARNATION"),
             timeout=default_timeout() if timeout is None else timeout,
+            send_logs=send_logs,
         )
         self._sessions: dict[Engine, Session] = {}
 

@@ -50,6 +50,7 @@ class Config(Access):
     token_cluster: str | None  # The cluster of the profile that has the token file, if one has.
     incarnation: str
     timeout: float
+    send_logs: bool = True
 
     def __post_init__(self) -> None:
         for name in ("name", "agent", "parent_agent", "token", "incarnation"):
@@ -66,6 +67,12 @@ class Config(Access):
 def setting(argument: File | None, variable: str) -> str:
     """An argument wins over its variable, even if it is empty."""
     return os.environ.get(f"RAFTBOARD_{variable}", "") if argument is None else os.fspath(argument)
+
+
+def stated_name(argument: str | None) -> str:
+    """A worker tells its job the name that its token implies. Stating that one would contradict another token."""
+    name = setting(argument, "AS")
+    return "" if argument is None and name == setting(None, "AS_IMPLIED") else name
 
 
 def check_header(name: str, value: str) -> str:

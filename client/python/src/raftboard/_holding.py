@@ -9,15 +9,18 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TypeVar
 
-from ._causes import Permanent, is_clean_exit, is_interruption, postponement
+from ._causes import Permanent, describe, is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._journal import Journal
+from ._presence import Slot
 from ._records import Object, encode, millis
+from ._riding import send_with_reports
 from ._session import Request, Session, get, post
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
-MAX_REASON_BYTES = 512
+MAX_PASSED_OVER_PAUSE = 2.0  # The reason may go away sooner than the board expects.
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
 # How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
@@ -33,14 +36,16 @@ FINAL_ANSWERS = (
     ("timeout", "finished"),
 )
 
+# With these fields, a worker's claim does not wait in line although the queue has items.
+PASSED_OVER = ("left_to_others", "backing_off")
+
 Cause = TypeVar("Cause", bound=BaseException | None)
 
 
-def failure_reason(cause: str | BaseException) -> str:
+def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
     if isinstance(cause, _RejectedReason):
         return REJECTED_REASON
-    text = cause if isinstance(cause, str) else f"{type(cause).__name__}: {cause}"
-    return text.replace("\0", "").encode(errors="replace")[:MAX_REASON_BYTES].decode(errors="ignore")
+    return hold.journal.line(cause if isinstance(cause, str) else describe(cause))
 
 
 class _RejectedReason(Exception):
@@ -84,11 +89,14 @@ class Hold:
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
-        self.ending = False
+        self.ending = self.adopted = False
+        self.given_up = False  # Its job is told that it is lost, but the board has yet to get it back.
         self.worker_limit = False  # The attempt limit of a worker would park the item, however this attempt ends.
         self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
         self.over = asyncio.Event()
+        self.journal = Journal(session, grant)
+        self.slot: int | None = None
         self._loss: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
         self._keeper: asyncio.Task[None] | None = None
@@ -105,6 +113,19 @@ class Hold:
     @property
     def depth(self) -> int:
         return int(self.grant.get("depth", 0))
+
+    @property
+    def settled(self) -> bool:
+        """Whether this client knows that the lease has left its loop."""
+        return self.ended not in ("", "detached")
+
+    def log_cause(self, cause: BaseException) -> None:
+        """A key that serves as a lock gets no log unless its holder writes one."""
+        if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
+            self.journal.write_cause(cause)
+
+    def close_journal(self) -> None:
+        self.journal.close(last=self.ended != "detached")
 
     def loss(self) -> LeaseLost | None:
         """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
@@ -161,6 +182,7 @@ class Hold:
 
     async def give_up(self) -> None:
         """Tell work that goes on in another thread that its lease is about to be given back."""
+        self.given_up |= not self.loss()
         message = f"the worker was interrupted, and gave {self.grant['key']} back"
         await self.refused(LeaseLost.make("no_lease", message, "stop the work"))
 
@@ -198,7 +220,7 @@ class Hold:
         """Send the request even if the lease seems lost, because only the board knows."""
         self.ending = True
         try:
-            answer = await self.session.send(request)
+            answer = await send_with_reports(self.session, request, [(self.journal, request.body)], b"".join)
         except LeaseLost as error:
             await self.refused(error)
             raise
@@ -261,6 +283,10 @@ class Claim:
         self._asking: asyncio.Task[None] | None = None
         self._unanswered: Request | None = None
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
+        self.slot: Slot | None = None  # Of the worker that claims.
+        self.left_leases = False  # A lease that is no longer among `holds` may still be in the slot's loop.
+        self._slot_loop = ""
+        self._closing = asyncio.Lock()  # A worker that is interrupted closes the claims of its other threads.
 
     @asynccontextmanager
     async def scope(self, run: Runner) -> AsyncIterator[None]:
@@ -270,6 +296,10 @@ class Claim:
             yield
         except BaseException as error:
             cause = error
+            if self.delivered and self.session.engine is engine():
+                for hold in self.holds:
+                    if not (hold.ended or hold.journal.to_stderr):
+                        hold.log_cause(error)
             raise
         finally:
             loss = None
@@ -294,6 +324,10 @@ class Claim:
         self._asking = asyncio.create_task(self._ask())
         await asyncio.shield(self._asking)  # `close` needs the answer.
         while self._worth_waiting and (left := deadline - now()) > 0:
+            if self.slot and self.answer.get("field") in PASSED_OVER:
+                self.slot.presence.hear(self.answer)
+                await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
+                failures = 0
             try:
                 await self._wait(min(left, MAX_WAIT))
             except Error as error:
@@ -315,8 +349,19 @@ class Claim:
         return not self.holds and outcome != "done" and (outcome, self.answer.get("field")) not in FINAL_ANSWERS
 
     async def _ask(self) -> None:
-        with needs_new_node():
-            await self._send(post(self.route, **self.body))
+        while True:
+            try:
+                with needs_new_node():
+                    return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
+            except Error as error:
+                if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
+                    raise
+                self._slot_loop = ""  # It has ended while the slot was idle.
+
+    async def _loop_of_slot(self) -> str | None:
+        if self.slot and not self._slot_loop:
+            self._slot_loop = await self.slot.take_loop()
+        return self._slot_loop or None
 
     async def _send(self, request: Request) -> None:
         """Keep a request that may have been granted something, so that `close` can find out."""
@@ -352,10 +397,12 @@ class Claim:
 
     def _hold(self, grant: Object, sent: float) -> Hold:
         hold = Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
+        hold.slot = self.slot.number if self.slot else None
         self.session.endings.watch(hold)
         return hold
 
-    def _release(self, grant: Object, cause: BaseException | None) -> Request:
+    def _release(self, hold: Hold, cause: BaseException | None) -> Request:
+        grant = hold.grant
         path = f"claims/{grant['lease']}"
         if (delay := postponement(cause)) is not None:
             is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
@@ -365,16 +412,16 @@ class Claim:
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         if self.delivered and isinstance(cause, Permanent) and is_posted(grant):
-            return post(f"{path}/fail", reason=failure_reason(cause), park=True)
+            return post(f"{path}/fail", reason=failure_reason(hold, cause), park=True)
         if self.delivered and cause is not None and not is_interruption(cause):
-            return post(f"{path}/fail", reason=failure_reason(cause), retry_after_ms=millis(retry_delay(grant)))
+            return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
         return post(f"{path}/release", refund=cause is not None or not self.delivered)
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
         how = "" if hold.loss() else "given_back"
         try:
             with needs_new_node():
-                await with_reason(cause, lambda shown: hold.finish(self._release(hold.grant, shown), how))
+                await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
         except Error as error:
             if error.code != "not_active" or postponement(cause) is None or self._refused_delay:
                 raise
@@ -382,6 +429,7 @@ class Claim:
             await self._end(hold, cause)
 
     async def _open_loop(self) -> None:
+        self._loop = self._loop or await self._loop_of_slot() or ""
         if not self._loop:
             self._loop = (await self.session.send(post("loops", nonce=secrets.token_hex(12), label="claim")))["loop"]
 
@@ -398,9 +446,21 @@ class Claim:
         except Error as error:
             if error.code not in ("loop_ended", "not_found"):
                 raise
-        self._loop = ""
+        self._loop = self._slot_loop = ""
 
     async def close(self, cause: BaseException | None) -> None:
+        async with self._closing:
+            await self._settle(cause)
+        for hold in self.holds:
+            hold.close_journal()
+        if not self.slot:  # A worker's last words go with its next report.
+            await self.session.reporter.flush(PARTING_TIME, [hold.journal for hold in self.holds])
+        elif self._slot_loop:
+            in_doubt = self.left_leases or self._unanswered or self._loop
+            self.slot.put_back(self._slot_loop, empty=not in_doubt and all(hold.settled for hold in self.holds))
+            self._slot_loop = ""
+
+    async def _settle(self, cause: BaseException | None) -> None:
         if self._asking:
             await asyncio.gather(self._asking, return_exceptions=True)
         for hold in self.holds:
@@ -419,6 +479,8 @@ class Claim:
         """Give the leases back while their work goes on in another thread, which then finds them lost."""
         for hold in self.holds:
             await hold.give_up()
+            if not hold.ended:
+                hold.log_cause(cause)
         await self.close(cause)
 
     async def _learn_grants(self) -> None:
@@ -470,7 +532,20 @@ class AdoptedClaim(Claim):
         sent = now()
         answer = await self.session.send(replace(post(f"claims/{self.body['lease']}/heartbeat"), key=""))
         self.answer = {"ttl_ms": answer["expires_in_ms"], **answer, **self.body}
-        self.holds = [self._hold(self.answer, sent)]
+        printed = await self._printed()
+        self.holds = [hold := self._hold(self.answer, sent)]
+        hold.adopted = True
+        hold.journal.continue_at(printed)
+
+    async def _printed(self) -> int:
+        """The log goes on where the earlier holder has left it."""
+        request = get("logs", key=self.answer["key"], generation=self.answer["generation"], raw=True)
+        try:
+            return int((await self.session.send(request))["next_stderr"])
+        except (Unavailable, RateLimited):
+            raise
+        except Error:  # The node is older, or the caller may not read the log.
+            return 0
 
 
 class BorrowedClaim(Claim):
@@ -482,11 +557,12 @@ class BorrowedClaim(Claim):
 
     async def acquire(self, wait: float = 0) -> None:
         self.holds = [self._hold(self.answer, now())]
-        self.holds[0].expires = math.inf
+        self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
+        self.holds[0].journal.to_stderr = True
         await self.holds[0].renew()  # This proves that the lease lives.
 
-    async def close(self, cause: BaseException | None) -> None:
+    async def _settle(self, cause: BaseException | None) -> None:
         if postponement(cause) is not None:  # The exception would otherwise fail the attempt by the exit status.
-            return await super().close(cause)
+            return await super()._settle(cause)
         for hold in self.holds:
             await hold.stop()

@@ -26,6 +26,8 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         "previous": record.get("previous", []),
         "needs": [_need(line) for line in Path(needs).read_text().splitlines()] if needs else [],
     }
+    if (slot := setting(None, "SLOT")).isdecimal():
+        grant["slot"] = int(slot)
     if "retried" in record:
         grant["retried"] = record["retried"]
     return grant | await _input(client, key) if record.get("posted") else grant

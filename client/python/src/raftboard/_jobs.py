@@ -3,13 +3,15 @@
 import asyncio
 import contextvars
 import queue
+import sys
 import threading
+import traceback
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Protocol
 
-from ._causes import StopWork, is_interruption
+from ._causes import Interrupted, StopWork, is_interruption
 from ._engine import T, log, now
 from ._origin import carried_over
 from ._session import Session
@@ -58,12 +60,12 @@ class _JobThread(threading.Thread):
         self.jobs: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
 
     def _serve(self) -> None:
-        with suppress(KeyboardInterrupt):  # An interruption may come just after the job has ended.
+        with suppress(KeyboardInterrupt, Interrupted):  # An interruption may come just after the job has ended.
             while job := self.jobs.get():
                 job()
 
     def interrupt(self, kind: type[BaseException]) -> None:
-        """Pass on what a signal raised in the main thread, or the job would go on while another worker has its item.
+        """Raise an exception in the job, which would otherwise go on while another worker has its item.
 
         The job gets it once its current call returns. Only CPython can do this; elsewhere it finds its lease lost.
         """
@@ -72,11 +74,16 @@ class _JobThread(threading.Thread):
 
             ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self.ident or 0), ctypes.py_object(kind))
 
+    def stack(self) -> str:
+        frame = sys._current_frames().get(self.ident or 0)
+        return "".join(traceback.format_stack(frame)).rstrip() if frame else ""
+
 
 class JobThreads:
     """Runs blocking jobs. Python cannot interrupt a call in a thread, so one that does not stop is left behind."""
 
-    def __init__(self) -> None:
+    def __init__(self, interrupt: bool) -> None:
+        self._interrupt = interrupt
         self._context = contextvars.copy_context()
         self._idle: queue.SimpleQueue[_JobThread] = queue.SimpleQueue()
         self._closed = False
@@ -89,7 +96,8 @@ class JobThreads:
             try:
                 outcome.set_result(job())
             except BaseException as error:
-                outcome.set_exception(error)
+                if not outcome.done():  # An interruption may come while the result is being set.
+                    outcome.set_exception(error)
 
         outcome.add_done_callback(news.put)
         hold.halted.add_done_callback(news.put)
@@ -99,6 +107,8 @@ class JobThreads:
             while not (outcome.done() or hold.halted.done()) and (left := hold.limit_at - now()) > 0:
                 with suppress(queue.Empty):
                     news.get(timeout=min(left, 1))  # On Windows, Ctrl-C does not end a wait.
+            if interrupted := self._interrupt and not outcome.done():
+                thread.interrupt(Interrupted)
             deadline = now() + GRACE
             while not outcome.done() and (left := deadline - now()) > 0:
                 with suppress(queue.Empty):
@@ -113,7 +123,10 @@ class JobThreads:
         if not outcome.done():
             thread.jobs.put(None)
             log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.name)
-            raise TimeoutError("the job did not stop in time")
+            raise TimeoutError(f"the job did not stop in time, and is here:\n{thread.stack()}")
+        if interrupted:  # The exception may still be on its way, and must not hit the next job.
+            thread.jobs.put(None)
+            raise TimeoutError("the worker has interrupted the job") from outcome.exception()
         self._idle.put(thread)
         if self._closed:  # A second Ctrl-C ends `work` before its jobs.
             self.close()

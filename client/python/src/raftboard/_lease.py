@@ -1,6 +1,7 @@
 """A lease as its holder sees it."""
 
 import asyncio
+import logging
 import warnings
 from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
@@ -114,6 +115,23 @@ class ItemGrant(Grant):
         return self._held.time_left()
 
     @property
+    def slot(self) -> int | None:
+        """Which of the worker's slots runs the job, from 0, as for choosing a GPU. It is None without a worker."""
+        return self._held.slot
+
+    @property
+    def logger(self) -> logging.Logger:
+        """A logger whose lines from INFO up go to the attempt's log on the board, and to your own handlers."""
+        return self._held.journal.logger
+
+    def progress(self, text: str | None = None, /, **counts: float) -> None:
+        """Say how far the job is, as in `progress("page 3", tokens=1200)`. This never waits, so it needs no `await`.
+
+        Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names.
+        """
+        self._held.journal.progress(text, counts)
+
+    @property
     def _claimed(self) -> Object:
         if self.handle and "attempt" not in self.json:
             raise AttributeError("an adopted lease has no input, attempt or past: pass them along with the handle")
@@ -199,9 +217,10 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """Give the item back, or park it. By default its delay doubles with each attempt, from 1 s to 5 min."""
         if retry_after is None and not park:
             retry_after = retry_delay(self.json)
-        request = post(
-            f"claims/{self.handle}/fail", reason=failure_reason(reason), retry_after_ms=millis(retry_after), park=park
-        )
+        if isinstance(reason, BaseException):
+            self._held.log_cause(reason)
+        shown = failure_reason(self._held, reason)
+        request = post(f"claims/{self.handle}/fail", reason=shown, retry_after_ms=millis(retry_after), park=park)
         return await self._finish(request, "failed")
 
     async def release(self, *, refund: bool = False, retry_after: float | None = None) -> Result:
@@ -234,6 +253,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
     async def detach(self) -> str:
         """Stop renewing the lease without ending it, and return its handle for whoever continues."""
         self.check()
+        session = self._held.session
+        await self._run(session.reporter.flush(session.config.timeout, [self._held.journal]))
         await self._run(self._held.stop("detached"))
         return self.handle
 

@@ -37,8 +37,8 @@ class PhaseClaim(Claim):
     def _hold(self, grant: Object, sent: float) -> Hold:
         return Hold(self.session, grant, sent, self.request("renew", generation=grant["generation"], **self.body))
 
-    def _release(self, grant: Object, cause: BaseException | None) -> Request:
-        return self.request("unlock", generation=grant["generation"])
+    def _release(self, hold: Hold, cause: BaseException | None) -> Request:
+        return self.request("unlock", generation=hold.grant["generation"])
 
 
 class AsyncPhaseLock(AsyncGrant):

@@ -180,6 +180,7 @@ class QueueCalls(Client):
         retry_after: float | None = None,
         stop: Flag | None = None,
         time_limit: float | None = None,
+        back_off_alone: bool = False,
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
 
@@ -192,7 +193,11 @@ class QueueCalls(Client):
         A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
         An async job is cancelled. A blocking job finds its lease lost, and if it does not return within
         a second, the worker leaves its thread behind. Only with a concurrency of 1 and no time limit
-        does a blocking job run in the caller's thread, and the worker then waits for it.
+        does a blocking job run in the caller's thread, and the worker then waits for it. With `interrupt`, which
+        only Board has, a job runs in its own thread and gets Interrupted as soon as its current call returns.
+
+        A worker that fails several items in a row backs off if another does better, or with `back_off_alone`.
+        On SIGTERM it gives its items back before the process ends, unless the program has its own handler.
         """
 
         async def checked(lease: AsyncLease) -> Any:
@@ -201,7 +206,9 @@ class QueueCalls(Client):
                 raise StopWork("AsyncBoard.work needs an async function: use Board for a plain one")
             return await run_until_halted(result, lease._held)
 
-        worker = Worker(self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, checked)
+        worker = Worker(
+            self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, checked
+        )
         return await worker.run(concurrency)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:

@@ -94,6 +94,8 @@ class ResultCalls(Client):
                     hint = "the queue is open, so wait longer or call finish_queue" if queue.open else "wait longer"
                     raise Error.make("timeout", message, hint, **queue.json)
             await self._run(asyncio.sleep(min(count_again_in(now() - began), deadline - now())))
+        if not any(queue.counts.values()):
+            log.warning("no item matches %s, so there is nothing to wait for", pattern)
         without = queue.counts["parked"], queue.counts["cancelled"], queue.stuck
         if any(without):
             log.warning("%s has items without a result: %d parked, %d cancelled and %d stuck", pattern, *without)

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
 from weakref import WeakValueDictionary
@@ -17,7 +17,7 @@ from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
 from ._endings import Endings
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, now
-from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
+from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
 from ._grants import announced_leases, restore_values
 from ._http import ClientRefused, Node
 from ._lanes import Lane
@@ -26,6 +26,7 @@ from ._pin import check_cluster
 from ._progress import Try
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
+from ._reporter import Reporter
 from ._tls import NotPinned, ProfileTLS
 from ._window import Window
 
@@ -64,6 +65,7 @@ class Request:
     as_agent: bool = False
     renews: float = 0  # The duration of the lease that the request renews.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
+    plainer: Callable[[], bytes] | None = None  # Gives the body for a node that does not know or take all of this one.
 
     @property
     def on_board(self) -> bool:
@@ -103,6 +105,7 @@ class Session:
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.endings = Endings(self._ask_endings)
+        self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
         self._rev = 0  # The highest that an answer has shown.
         self._went_back: Object | None = None
@@ -153,6 +156,9 @@ class Session:
     async def _ask_endings(self, handles: list[str]) -> Object:
         """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
         return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
+
+    async def _send_reports(self, reports: list[Object]) -> Object:
+        return await self.send(Request("POST", "claims/report", encode({"reports": reports}), key=""))
 
     async def _nest(self) -> None:
         """Keep the agent's loop open under its parent's. A node would open a missing one without a parent."""
@@ -300,6 +306,9 @@ class Call:
                 session.move_on(node)
             else:
                 code = answer.get("code")
+                if code and self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
+                    self.request = replace(self.request, body=self.request.plainer(), plainer=None)
+                    continue
                 if not (self.in_doubt and node in self.causes and _only_this_try_failed(answer)):
                     self.causes[node] = refusal(answer)
                 if code == "unauthenticated":

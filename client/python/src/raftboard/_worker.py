@@ -8,20 +8,22 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from itertools import chain
+from itertools import chain, count
 from typing import Any, Generic, Protocol, TypeVar
 
 from ._causes import Permanent, StopWork, is_clean_exit, is_interruption, is_stray_cancellation, postponement
 from ._client import Client
-from ._engine import PARTING_TIME, backoff, first, log, now
+from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._origin import writes_under
+from ._presence import Presence, Slot
 from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
+from ._sigterm import before_sigterm
 
 STOP_POLL = 0.1
 WARN_AT_ATTEMPT = 3
@@ -96,6 +98,16 @@ def ends_worker(error: BaseException) -> bool:
     return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError)
 
 
+@contextmanager
+def logging_cause(hold: Hold) -> Iterator[None]:
+    """The log keeps what a job raises, also if the board takes no reason, as after a cancel or with RetryAfter."""
+    try:
+        yield
+    except BaseException as error:
+        hold.log_cause(error)
+        raise
+
+
 @dataclass
 class BaseWorker(ABC, Generic[C]):
     """The slots of a worker, and how it ends one item. A subclass calls the function."""
@@ -108,8 +120,13 @@ class BaseWorker(ABC, Generic[C]):
     retry_after: float | None
     stop: Flag | None
     time_limit: float | None
+    back_off_alone: bool
 
     def __post_init__(self) -> None:
+        self._session = self.client._session
+        self._presence = Presence(self._session, self.pattern, self.back_off_alone)
+        self._slot_numbers = count()
+        self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
         self._interrupted = self._warned = self._looked_below = False
@@ -131,17 +148,37 @@ class BaseWorker(ABC, Generic[C]):
     async def run(self, concurrency: int) -> WorkSummary:
         if concurrency < 1:
             raise ValueError("concurrency must be 1 or more")
-        try:
-            await self.client._run.parallel(concurrency, self._slot, self._interrupt)
-        except BaseException as error:
-            self._abandon(error)
-            raise
+        with before_sigterm(self._session.engine, self._terminate):
+            try:
+                await self.client._run.parallel(concurrency, self._slot, self._interrupt)
+            except BaseException as error:
+                self._abandon(error)
+                self._interrupted, self._error = True, error
+            if self._session.engine is engine():  # A forked child leaves its parent's loops alone.
+                leaving = self._session.clean_up(self._leave())
+                if not isinstance(self._error, GeneratorExit):
+                    await self.client._run(linger(leaving, PARTING_TIME if self._interrupted else None))
         summary = WorkSummary(**self._counts, **self._at_end)
         if isinstance(self._error, Stuck):
             self._error.summary = summary
         if self._error:
             raise self._error
         return summary
+
+    async def _leave(self) -> None:
+        await asyncio.gather(self._session.reporter.flush(self._session.config.timeout), self._presence.close())
+
+    def _terminate(self) -> Coro[None]:
+        self._stopped = True
+        return self._give_all_back(StopWork("the worker got SIGTERM, and gave the item back"))
+
+    async def _give_all_back(self, cause: BaseException) -> None:
+        """The slots cannot do it, because their jobs may never return."""
+        async with self._turn:  # The idle slots leave the line first, or they would be granted these items.
+            idle = [claim for claim in self._claims.copy() if not claim.holds]
+            await asyncio.gather(*(claim.close(cause) for claim in idle))
+            await asyncio.gather(*(claim.abandon(cause) for claim in self._claims.copy()))
+        await self._leave()
 
     def _interrupt(self, error: BaseException) -> None:
         """The first Ctrl-C lets the other threads finish their items, and the second ends the wait for them."""
@@ -160,11 +197,11 @@ class BaseWorker(ABC, Generic[C]):
             concurrent.futures.wait(closing, PARTING_TIME)
 
     async def _slot(self) -> None:
-        failures = 0
+        slot, failures = Slot(self._presence, next(self._slot_numbers)), 0
         try:
             while not self._stopping:
                 try:
-                    await self._series()
+                    await self._series(slot)
                     failures = 0
                 except Error as error:
                     if isinstance(error, LeaseLost) and error.cause in HALTS:
@@ -183,9 +220,8 @@ class BaseWorker(ABC, Generic[C]):
         log.warning("the worker continues after an error: %s", error)
         await self.client._run(asyncio.sleep(backoff(failures)))
 
-    async def _series(self) -> None:
+    async def _series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
-        run = self.client._run
         limit = self.max_attempts if self._offers_limit else None
         claim = self._new_claim(
             {
@@ -195,6 +231,15 @@ class BaseWorker(ABC, Generic[C]):
                 "time_limit_ms": millis(self.time_limit) or None,
             }
         )
+        claim.slot = slot
+        self._claims.add(claim)
+        try:
+            await self._serve(claim, limit)
+        finally:
+            self._claims.discard(claim)
+
+    async def _serve(self, claim: C, limit: int | None) -> None:
+        run = self.client._run
         async with claim.scope(run):  # It refunds an attempt that `_work_through` did not end.
             try:
                 await run(self._acquire(claim))
@@ -219,6 +264,10 @@ class BaseWorker(ABC, Generic[C]):
             yield
         finally:
             del self._working[claim]
+            for hold in holds:
+                hold.close_journal()
+                claim.left_leases |= not hold.settled
+                self._presence.backing_off &= hold.ended != "done"
             with self._counting:
                 self._counts.update(map(_ending, holds))
 
@@ -227,7 +276,8 @@ class BaseWorker(ABC, Generic[C]):
         return not (self._stopping or (self._offers_limit and not claim.body["max_attempts"]))
 
     async def _acquire(self, claim: Claim) -> None:
-        await claim.acquire()
+        if not self._stopping:
+            await claim.acquire()
         if not claim.holds:
             async with self._turn:
                 if not self._stopping:
@@ -354,7 +404,7 @@ class Worker(BaseWorker[ChainedClaim]):
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
-            with writes_under([lease._held]):
+            with writes_under([lease._held]), logging_cause(lease._held):
                 result = await self.function(lease)
             if lease._held.halt():  # What a stopped job returns is no result.
                 lease.check()

@@ -1,0 +1,130 @@
+"""Sends the journals of all a session's attempts, in one bounded request a second or with the endings of leases."""
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
+from itertools import islice
+
+from ._engine import log, now
+from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node
+from ._journal import Journal, Report
+from ._records import Object
+
+REPORT_EVERY = 1.0
+WHILE_OFF_EVERY = 10.0  # A board that keeps no output still shows when a job last printed.
+TRY_AGAIN_AFTER = 60.0  # The cluster may be upgraded meanwhile, or the board may begin to keep output.
+GIVE_UP_AFTER = 600.0  # For so long, the last words of an attempt wait for the end of an outage.
+MAX_REPORTS = 1024
+LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10
+
+
+class Reporter:
+    """All but `add` runs on the engine."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, send: Callable[[list[Object]], Awaitable[Object]]) -> None:
+        self._loop, self._send = loop, send
+        self._line: dict[Journal, None] = {}  # Those that may have news, in the order of their turns.
+        self._unanswered: set[Journal] = set()
+        self._task: asyncio.Task[None] | None = None
+        self._sending = asyncio.Lock()
+        self._room = FIRST_BYTES
+        self._logs_off_at = self._unsupported_at = -math.inf
+        self._warned: set[str] = set()
+
+    def add(self, journal: Journal) -> None:
+        if journal not in self._line:
+            self._line[journal] = None
+            self._loop.call_soon_threadsafe(self._start)
+
+    def _start(self) -> None:
+        if not self._task or self._task.done():
+            self._task = asyncio.create_task(self._run())
+
+    async def _run(self) -> None:
+        while self._line:
+            await asyncio.sleep(REPORT_EVERY)
+            try:
+                await self._round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
+            except Exception:
+                log.exception("sending the logs of jobs failed unexpectedly, and is tried again")
+
+    async def flush(self, timeout: float, journals: Sequence[Journal] | None = None) -> None:
+        """Send some journals now, by default the closed ones. What an outage leaves is tried again later."""
+        if journals is None:
+            journals = [journal for journal in self._line.copy() if journal.closed_at < math.inf]
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout):
+                while any(journal.has_news for journal in journals) and await self._round():
+                    pass
+
+    def riders(self, journals: Iterable[Journal]) -> list[Report]:
+        """Make the reports that go with a request which ends these attempts."""
+        if now() - self._unsupported_at < TRY_AGAIN_AFTER:
+            return []
+        return self._share([journal for journal in journals if journal.has_last_words], MOST_BYTES, ending=True)
+
+    def is_unanswered(self, journal: Journal) -> bool:
+        return journal in self._unanswered
+
+    def delivered(self, reports: Iterable[Report]) -> None:
+        for report in reports:
+            report.journal.delivered(report)
+            self._requeue(report.journal)
+
+    def _requeue(self, journal: Journal) -> None:
+        self._line.pop(journal, None)  # First, so that a write in another thread is never missed.
+        if journal.has_news:
+            self.add(journal)
+
+    def _share(self, journals: Sequence[Journal], room: int, ending: bool = False) -> list[Report]:
+        """Give each journal an equal part of the room, and what the short ones leave to the long ones."""
+        reports: list[Report] = []
+        with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
+        for journal in sorted(journals, key=lambda journal: journal.unsent_bytes):
+            share = min(room // (len(journals) - len(reports)), journal.unsent_bytes)
+            reports.append(journal.report(share, with_data=with_data, ending=ending))
+            room -= share
+        return reports
+
+    async def _round(self, only_changes: bool = False) -> bool:
+        """Send one request, and return whether that has settled anything."""
+        async with self._sending:
+            for journal in self._line.copy():
+                self._requeue(journal)
+            due = (journal for journal in self._line.copy() if journal.has_changes or not only_changes)
+            reports = self._share(list(islice(due, MAX_REPORTS)), self._room)
+            self._unanswered = {report.journal for report in reports}
+            try:
+                if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
+                    await self._post(reports)
+            except (Unavailable, RateLimited):  # The renewals report an outage.
+                self.delivered(report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
+                return False
+            except Error as error:
+                self._refused(error)
+            self._unanswered = set()
+            self.delivered(reports)
+            return bool(reports)
+
+    async def _post(self, reports: Sequence[Report]) -> None:
+        began, filled = now(), sum(report.journal.unsent_bytes for report in reports) >= self._room
+        try:
+            answer = await self._send([{"lease": report.journal.handle, **report.json} for report in reports])
+        finally:
+            if filled and now() - began > REPORT_EVERY:
+                self._room = max(self._room // 2, LEAST_BYTES)
+        if filled and now() - began < REPORT_EVERY / 2:
+            self._room = min(self._room * 2, MOST_BYTES)
+        self._logs_off_at = now() if answer["logs_off"] else -math.inf
+        for row in answer["results"]:
+            if row.get("code") not in (None, "not_found"):  # The log of a purged item has nowhere to go.
+                self._refused(Error(row))
+
+    def _refused(self, error: Error) -> None:
+        if error.code == "not_active" or is_unknown_to_node(error):
+            self._unsupported_at = now()
+            error = Error.make("not_active", "this needs feature level 4", "upgrade every node to 0.4.0 or later")
+        if error.code not in self._warned:
+            self._warned.add(error.code)
+            log.warning("the board did not take the log, progress or counts of a job: %s", error)

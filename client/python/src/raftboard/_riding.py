@@ -1,0 +1,33 @@
+"""Lets the last report of an attempt ride on the request that ends it, so that it costs no commit."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from ._journal import Journal
+from ._records import Object, encode
+from ._session import MAX_BODY_BYTES, Request, Session
+
+
+async def send_with_reports(
+    session: Session, request: Request, bodies: Sequence[tuple[Journal, bytes]], join: Callable[[list[bytes]], bytes]
+) -> Object:
+    """`join` makes the request's body of those of its endings. The reporter later sends what could not ride."""
+    reports = session.reporter.riders(journal for journal, _ in bodies)
+    if not reports:
+        return await session.send(request)
+    starts = {report.journal: b'{"report":%b,' % encode(report.json) for report in reports}
+    body = join([starts.get(journal, b"{") + one[1:] for journal, one in bodies])
+    if len(body) > MAX_BODY_BYTES:
+        return await session.send(request)
+    # An earlier report that is still on its way could put older counts back, so these are sent once more.
+    reports = [report for report in reports if not session.reporter.is_unanswered(report.journal)]
+
+    def without_reports() -> bytes:
+        reports.clear()
+        return request.body
+
+    answer = await session.send(replace(request, body=body, plainer=without_reports))
+    refused = {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
+    if answer["outcome"] == "ok" and not answer.get("replayed"):
+        session.reporter.delivered(report for report in reports if report.journal.handle not in refused)
+    return answer

@@ -1,0 +1,73 @@
+"""Delays the end of the process on SIGTERM until its workers have given their items back."""
+
+import asyncio
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager
+
+from ._engine import PARTING_TIME, Coro, Engine
+
+Parting = Callable[[], Coro[None]]
+
+_workers: dict[object, tuple[Engine, Parting]] = {}
+_in_main_thread: set[object] = set()
+_ending: list[Future[None]] = []
+
+
+@contextmanager
+def before_sigterm(engine: Engine, parting: Parting) -> Iterator[None]:
+    """Only the main thread can set a handler, which then serves the workers of all threads."""
+    _workers[worker := object()] = engine, parting
+    if is_main := threading.current_thread() is threading.main_thread():
+        _in_main_thread.add(worker)
+        if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+            signal.signal(signal.SIGTERM, _handle)
+    try:
+        yield
+    finally:
+        _in_main_thread.discard(worker)
+        if is_main and not _in_main_thread:
+            _restore()
+        _workers.pop(worker, None)
+        if _ending:  # The program must not go on as if its work were done.
+            _ending[0].result()
+
+
+def _handle(*_: object) -> None:
+    """This must not wait, because the code that it interrupts may hold a lock which the engine needs."""
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    if workers := list(_workers.values()):
+        _ending.append(workers[0][0].clean_up(_end([parting() for _, parting in workers])))
+    else:
+        _die()
+
+
+async def _end(partings: list[Coro[None]]) -> None:
+    try:
+        await asyncio.wait([asyncio.create_task(parting) for parting in partings], timeout=2 * PARTING_TIME)
+    finally:
+        _die()
+
+
+def _die() -> None:
+    signal.raise_signal(signal.SIGTERM)
+    os._exit(128 + signal.SIGTERM)  # The first process of a container ignores a signal that has no handler.
+
+
+def _restore() -> None:
+    if signal.getsignal(signal.SIGTERM) is _handle:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
+def _after_fork() -> None:
+    """A job's child, such as one of a process pool, must not give back the items of its parent."""
+    for inherited in _workers, _in_main_thread, _ending:
+        inherited.clear()
+    _restore()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
