@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -43,16 +42,19 @@ const closingTime = time.Minute
 // Finish ends the work on an item as Board.Work does when its function returns done and failure. It
 // completes the item, fails it so that it is free after retryAfter, parks it for a Permanent failure, postpones
 // it for one that RetryAfter made, or gives it back for one that wraps ErrStopWork. An attempt that is over its
-// time limit fails, whatever it returned. Finish sends nothing once ctx has ended, or the item is known to be cancelled.
+// time limit fails, whatever it returned. Finish sends nothing once ctx has ended, and only the log if the item is known to be cancelled.
 //
 // The Result answers the command that ended the lease; it is nil if none did. The error is the first
 // refusal, so both are set if the board refuses a result and Finish then fails, parks or gives back the item.
 func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter time.Duration) (outcome AttemptOutcome, res *boardpb.Result, err error) {
 	ended, res, err := l.finishAttempt(ctx, done, failure, retryAfter)
+	l.loop.flushLogs(ctx, l)
 	return ended.Outcome, res, err
 }
 
 func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, retryAfter time.Duration) (ended Attempt, res *boardpb.Result, err error) {
+	l.finishing.Store(true)
+	defer l.finishing.Store(false)
 	w := &worker{b: l.loop.b, working: ctx, retryAfter: func(*Lease) time.Duration { return retryAfter }}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	w.stopClaiming() // this is the last item of a worker that drains
@@ -78,26 +80,31 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
+	defer lease.endLog()
+	if err != nil && w.needsLog(lease, err) {
+		lease.logCause(err)
+	}
 	if errors.Is(err, ErrStopWork) {
 		w.stop(err)
 	}
 	if ended := lease.elsewhere.Load(); ended != nil {
 		return *ended, nil
 	}
-	if ended, over := w.overruled(lease); over {
+	if ended, over := w.overruled(lease, err); over {
 		return ended, nil
 	}
 	if err != nil {
 		return w.settle(lease, err), nil
 	}
+	lease.noteResult(done)
 	return w.complete(holding, lease, done)
 }
 
-// overruled ends an attempt that was cancelled or ran out of time. What its function returned does not matter then.
-func (w *worker) overruled(lease *Lease) (_ Attempt, over bool) {
+// overruled ends an attempt that was cancelled or ran out of time. Its function's error then only adds words.
+func (w *worker) overruled(lease *Lease, err error) (_ Attempt, over bool) {
 	switch e := lease.Ended(); {
 	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock: // the board may take another second
-		return w.fail(lease, lease.overdue()), true
+		return w.fail(lease, lease.overdueWith(err)), true
 	case lossError(e.Cause) != ErrLost:
 		return w.lookUp(lease, lossError(e.Cause)), true
 	}
@@ -160,6 +167,7 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 		return w.lookUp(lease, err)
 	case errors.Is(err, ErrLimitBoardBytes):
 		w.stop(err)
+		lease.logCause(err)
 		return w.giveBack(lease, err)
 	}
 	w.report(err)
@@ -187,6 +195,9 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 		return lease.Fail(ctx, reason, pause)
 	})
 	if err != nil {
+		if cause.Error() != lease.overdue().Error() { // the board says that itself
+			lease.logCause(cause)
+		}
 		return w.lookUp(lease, err)
 	}
 	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts
@@ -212,7 +223,11 @@ const rejectedReason = "a hook rejected the reason; see the worker's log"
 // insistWithReason is insist for a failure. It must get through even if its reason does not, or the item
 // would stay held until its lease ran out, and would never be parked.
 func (w *worker) insistWithReason(lease *Lease, cause error, send func(context.Context, string) (*boardpb.Result, error)) error {
-	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return send(ctx, reason(cause)) })
+	reason := w.b.c.wordsOf(cause)
+	if len(reason) > maxReason {
+		lease.logCause(cause)
+	}
+	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return send(ctx, cutText(reason, maxReason)) })
 	if refused, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrForbidden) && refused.Result.Field == "hook" {
 		return w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return send(ctx, rejectedReason) })
 	}
@@ -327,16 +342,4 @@ func (l *Lease) record(ctx context.Context) *boardpb.Lease {
 		return nil
 	}
 	return found.Leases[0].GetLease()
-}
-
-// maxReason is how many bytes of valid UTF-8 a failure may carry.
-const maxReason = 512
-
-// reason fits an error into maxReason.
-func reason(err error) string {
-	s := strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\x00", ""), "")
-	if len(s) > maxReason {
-		s = strings.ToValidUTF8(s[:maxReason], "")
-	}
-	return s
 }

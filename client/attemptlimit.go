@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -92,18 +91,4 @@ func (w *worker) warnOfEndlessRetries(lease *Lease) {
 		w.report(fmt.Errorf("%s has failed on attempt %d, and this worker has no attempt limit; unless the namespace has max_attempts, "+
 			"it tries the item until it succeeds (set MaxAttempts in Go, or --max-attempts)", lease.Key(), warnAfter))
 	}
-}
-
-var errNoReturn = errors.New("the work function panicked or called runtime.Goexit")
-
-// abandon ends an attempt whose function did not return. Its slot is gone, so the worker stops.
-func (w *worker) abandon(lease *Lease) Attempt {
-	w.stop(fmt.Errorf("%s: %w", lease.Key(), errNoReturn))
-	if ended, over := w.overruled(lease); over {
-		return ended
-	}
-	if lease.Context().Err() != nil {
-		return w.lookUp(lease, errNoReturn)
-	}
-	return w.fail(lease, errNoReturn)
 }

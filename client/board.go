@@ -7,11 +7,13 @@ import (
 	"encoding/hex"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/joblog"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -42,6 +44,10 @@ type Board struct {
 	polling     bool      // pollEndings has a goroutine; guarded by mu
 	notCombined refusedAt // to complete and claim in one command
 	notBatched  refusedAt // a work batch
+
+	reports      atomic.Pointer[joblog.Reporter] // nil until an attempt has something to tell
+	takesReports atomic.Bool                     // the cluster is known to be at feature level 4
+	noReports    refusedAt
 }
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the
@@ -133,6 +139,9 @@ func (b *Board) applyOnce(ctx context.Context, cmd *boardpb.Command) (*boardpb.R
 // principal (SPEC F-7). Who is at that limit may still keep and end leases and loops, without an identity:
 // when the answer is lost, the command is not sent again.
 func (b *Board) submitKeyed(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	if cmd.GetReport() != nil { // it is harmless
+		return b.submit(ctx, cmd)
+	}
 	release, err := b.c.assignKey(ctx, cmd)
 	if err != nil {
 		return answer{}, err

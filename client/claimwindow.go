@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/transfer"
@@ -42,6 +44,9 @@ func (w *claimWindow) weigh(cmd *boardpb.Command) int {
 	bytes := len(cmd.GetComplete().GetResult())
 	for _, step := range cmd.GetWorkBatch().GetSteps() {
 		bytes += len(step.GetComplete().GetResult())
+	}
+	if cmd.WithReport != nil {
+		bytes += proto.Size(cmd.WithReport)
 	}
 	if takesItems(cmd) {
 		bytes += int(w.expected.Load())

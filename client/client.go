@@ -8,6 +8,7 @@ import (
 	"net"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -15,6 +16,7 @@ import (
 	"raftboard/internal/egress"
 	"raftboard/internal/inprocess"
 	"raftboard/internal/platform"
+	"raftboard/internal/secrets"
 )
 
 // featureLevel is the highest feature level whose records this client knows. Every call states it,
@@ -128,6 +130,9 @@ type Client struct {
 	claims     claimWindow
 	phaseWaits turn // has maxPhaseWaits places
 	sleptSince func(time.Time) time.Duration
+
+	usedToken    atomic.Value // a string: that of the newest session
+	knownSecrets secrets.Known
 
 	mu     sync.Mutex
 	closed bool

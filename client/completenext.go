@@ -30,6 +30,7 @@ type NextOptions struct {
 // Many calls of one Board at the same time share a commit, and each keeps its own answer.
 // Below feature level 2 it sends two commands. Under WithIdempotencyKey it cannot, and returns ErrNotActive.
 func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern string, opts NextOptions) (*Lease, *boardpb.Result, error) {
+	l.noteResult(done)
 	work := ctx
 	if opts.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -75,7 +76,7 @@ func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *bo
 		op  boardpb.Complete
 	}{op: boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Next: claim}}
 	m.cmd.Op, m.arm.Complete = &m.arm, &m.op
-	ans, err := l.loop.submit(ctx, work, &m.cmd)
+	ans, err := l.submitLast(ctx, work, &m.cmd)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -86,5 +87,6 @@ func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *bo
 		next = ans.leases[0]
 	}
 	res, err = l.loop.c.strict(l.written(ans))
+	l.loop.flushLogs(ctx, l)
 	return next, res, err
 }

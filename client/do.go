@@ -86,10 +86,10 @@ func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 
 // harmless commands may be repeated without an identity: doing them twice is doing them
 // once. A loop is opened under its nonce, a keepalive only moves deadlines forward, and the
-// parts of a restore are numbered.
+// parts of a restore and the bytes of a report are numbered.
 func harmless(cmd *boardpb.Command) bool {
 	switch cmd.Op.(type) {
-	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_RestorePart, *boardpb.Command_ForgetLanes:
+	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_RestorePart, *boardpb.Command_ForgetLanes, *boardpb.Command_Report:
 		return true
 	}
 	return false

@@ -280,6 +280,7 @@ func (e *endpoint) attempt(board wirepb.BoardClient, meter *transfer.Meter, with
 	if err == nil && inTime {
 		s := newSession(e, stream, cancel)
 		s.token, s.meter = token, meter
+		e.c.usedToken.Store(token)
 		_ = e.enter() // an attempt under way keeps the endpoint; session.end is the exit
 		if e.c.start(s.send) && e.c.start(s.receive) {
 			return s, nil

@@ -47,25 +47,30 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 	attempts := together(leases, func(i int) (ended Attempt) {
 		ended, _, refusals[i] = leases[i].finishAttempt(own[i], results[i].Done, results[i].Err, leases[i].RetryAfter())
 		return ended
-	}, func(part []*boardpb.WorkStep) (answer, error) {
-		ans, err := l.finishSteps(first, part)
+	}, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+		ans, err := l.finishSteps(first, part, report)
 		if first = keys.next(ctx); errors.Is(err, ErrRequestIDReused) {
 			cancel() // the results are not at fault, so no item may be failed for this refusal
 		}
 		return ans, err
 	})
+	l.flushLogs(ctx, leases...)
 	return attempts, cmp.Or(refusals...)
 }
 
 // finishSteps sends steps that claim nothing and fit into one command.
-func (l *Loop) finishSteps(ctx context.Context, part []*boardpb.WorkStep) (answer, error) {
-	return l.b.sendSteps(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, ctx, cmd) })
+func (l *Loop) finishSteps(ctx context.Context, part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+	return l.b.sendSteps(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+		cmd.WithReport = report
+		return l.submit(ctx, ctx, cmd)
+	})
 }
 
 // A ticket is the place of one lease in the batch that together sends.
 type ticket struct {
 	taken    func()            // tells together that step is final
 	step     *boardpb.WorkStep // nil if the item needs no command
+	report   *boardpb.Report   // that rides on it
 	answered chan struct{}
 	ans      answer
 	err      error
@@ -74,7 +79,7 @@ type ticket struct {
 // together runs end for all leases side by side, and sends the first command with which each ends its lease
 // as a step of one batch. So every item goes through the same code as a single one, and sends alone whatever
 // has to follow, such as the failure after a refused result.
-func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep) (answer, error)) []Attempt {
+func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
 	attempts, tickets := make([]Attempt, len(leases)), make([]ticket, len(leases))
 	var boarding, running sync.WaitGroup
 	boarding.Add(len(leases))
@@ -101,7 +106,7 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 	}
 	for len(steps) > 0 {
 		part := firstPart(steps)
-		ans, err := send(part)
+		ans, err := send(part, reportOf(waiting[:len(part)]))
 		for i, s := range waiting[:len(part)] {
 			if s.err = err; err == nil {
 				s.ans = ans.step(i)
@@ -115,23 +120,24 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 }
 
 // submit sends a command under this lease, as a step of a batch if the lease has a ticket for one.
-func (l *Lease) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	if l.ticket.Load() == nil {
-		return l.loop.submit(ctx, ctx, cmd)
+func (l *Lease) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+	if l.ticket.Load() == nil || grants(cmd) {
+		return l.loop.submit(ctx, work, cmd)
 	}
 	if step := stepOf(cmd); step != nil {
 		if s := l.ticket.Swap(nil); s != nil {
-			s.step = step
+			s.step, s.report = step, cmd.WithReport
 			s.taken()
 			if <-s.answered; s.err == nil {
 				l.loop.answeredInBatch(s.ans.result)
 			}
 			if !errors.Is(s.err, errOneByOne) {
+				cmd.WithReport = s.report
 				return s.ans, s.err
 			}
 		}
 	}
-	return l.loop.submit(ctx, ctx, cmd)
+	return l.loop.submit(ctx, work, cmd)
 }
 
 // answeredInBatch takes from the answer to a step what it says about the loop.

@@ -58,7 +58,7 @@ func AttemptOf(grant *boardpb.Result) uint32 {
 // Park fails the item and takes it out of the queue until somebody retries it. The cluster must
 // be at feature level 2.
 func (l *Lease) Park(ctx context.Context, reason string) (*boardpb.Result, error) {
-	op := &boardpb.Fail{Key: l.Key(), Generation: l.Generation(), Reason: reason, Park: true}
+	op := &boardpb.Fail{Key: l.Key(), Generation: l.Generation(), Reason: l.loop.c.secrets().Mask(reason), Park: true}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/joblog"
 )
 
 // Lease is a grant of a key to a loop. Until its work ends the client renews it. It is
@@ -36,6 +37,10 @@ type Lease struct {
 
 	elsewhere atomic.Pointer[Attempt] // set once another process is known to have ended it
 	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it
+
+	log         atomic.Pointer[joblog.Log] // nil until the attempt has something to tell
+	restOfBatch atomic.Pointer[[]*Lease]   // of the first lease of a batch, until they share its log
+	finishing   atomic.Bool                // Finish or FinishBatch is at work, and flushes the log afterwards
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -169,7 +174,7 @@ func (l *Lease) RetryAfter() time.Duration {
 
 // Fail gives the item back with a reason, claimable again after retryAfter.
 func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error) {
-	op := &boardpb.Fail{Key: l.id.key, Generation: l.id.generation, Reason: reason, RetryAfterMs: wholeMillis(retryAfter)}
+	op := &boardpb.Fail{Key: l.id.key, Generation: l.id.generation, Reason: l.loop.c.secrets().Mask(reason), RetryAfterMs: wholeMillis(retryAfter)}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
@@ -197,7 +202,7 @@ func (l *Lease) LetGo() {
 // write sends a command under this lease. An accepted write renews it (SPEC LS-5), and a
 // refusal that names the lease ends it here as well.
 func (l *Lease) write(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
-	ans, err := l.submit(ctx, cmd)
+	ans, err := l.loop.submit(ctx, ctx, cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -222,10 +227,15 @@ func (l *Lease) written(ans answer) (*boardpb.Result, error) {
 
 // close sends the command that ends the lease; done, it is not renewed any more.
 func (l *Lease) close(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
-	res, err := l.write(ctx, cmd)
+	ans, err := l.submitLast(ctx, ctx, cmd)
+	if err != nil {
+		return nil, err
+	}
+	res, err := l.loop.c.strict(l.written(ans))
 	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK {
 		l.finish()
 	}
+	l.loop.flushLogs(ctx, l)
 	return res, err
 }
 

@@ -21,7 +21,9 @@ type Loop struct {
 	attached bool // opened elsewhere: no seq is ours to give, so writes use keys
 	manual   bool // nobody renews it but its owner
 	win      *window
-	care     care // of the keeper
+	care     care    // of the keeper
+	worker   *worker // nil outside Work and WorkBatch
+	slot     int
 
 	tidying  sync.Map   // the channels that Flush waits for
 	granting sync.Mutex // two answers may carry the same grant, and must get the same Lease
@@ -43,6 +45,10 @@ type LoopOptions struct {
 	Parent string        // loop of the parent
 	Label  string        // opaque, at most 128 bytes
 	Manual bool          // the client does not renew it; see Keepalive
+
+	// Process tells readers where the loop's items run; see ThisProcess. Work sets it by itself, and takes only
+	// the host and the pid from one that is given. Below feature level 4 the loop opens without it.
+	Process *boardpb.Process
 }
 
 // OpenLoop opens a loop, bounded by ctx, and keeps it alive until Loop.Close or
@@ -54,7 +60,7 @@ func (b *Board) OpenLoop(ctx context.Context, opts LoopOptions) (*Loop, error) {
 		nonce = randomHex(16)
 	}
 	op := &boardpb.LoopOpen{Nonce: nonce, ParentLoop: opts.Parent, TtlMs: wholeMillis(opts.TTL), Label: opts.Label}
-	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
+	ans, err := b.submitOpen(ctx, op, opts.Process)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +72,7 @@ func (b *Board) OpenLoop(ctx context.Context, opts LoopOptions) (*Loop, error) {
 	if l.ttl <= 0 {
 		l.ttl = 30 * time.Second
 	}
-	l.manual = opts.Manual
+	l.manual, l.slot = opts.Manual, int(opts.Process.GetSlot())
 	if ans.result.Renewed {
 		if err := l.resume(ctx); err != nil {
 			return nil, err
@@ -270,6 +276,7 @@ func (l *Loop) Close(ctx context.Context) error {
 	}
 	flushing, cancel := context.WithTimeout(ctx, patience)
 	_ = l.Flush(flushing) // if it fails, closing frees an unawaited item too, but may cost it an attempt
+	l.closeLogs(flushing)
 	cancel()
 	ans, err := l.submit(ctx, ctx, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: l.id}}})
 	l.mu.Lock()

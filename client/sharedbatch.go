@@ -78,6 +78,9 @@ type sharedBatch struct {
 	steps   int
 	timer   *time.Timer
 
+	reports     []*boardpb.AttemptReport // that ride on the steps
+	reportBytes int
+
 	tried chan struct{} // closed once a call's usual time has brought an answer or none
 	lost  error         // set before tried closes, if the outcome is unknown
 	// shutOut is made with lost, and closed if the nodes refuse this client. A new token may mend that, so
@@ -189,7 +192,11 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 		return nil, 0, s.takeOff(1)
 	}
 	*batch.encoded = encoded
-	if batch.steps++; batch.steps == maxSharedSteps || len(encoded) >= maxSharedBytes {
+	if cmd.WithReport != nil {
+		batch.reports = append(batch.reports, cmd.WithReport.Attempts...)
+		batch.reportBytes += proto.Size(cmd.WithReport)
+	}
+	if batch.steps++; batch.steps == maxSharedSteps || len(encoded)+batch.reportBytes >= maxSharedBytes {
 		b.sendGathered()
 	}
 	return batch, batch.steps - 1, flight{}
@@ -267,6 +274,9 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 	op := &boardpb.WorkBatch{}
 	op.ProtoReflect().SetUnknown(*batch.encoded) // protobuf sends these bytes as they are
 	cmd := &boardpb.Command{IdempotencyKey: key, Op: &boardpb.Command_WorkBatch{WorkBatch: op}}
+	if len(batch.reports) > 0 {
+		cmd.WithReport = &boardpb.Report{Attempts: batch.reports}
+	}
 	ans, err := b.submit(b.c.ctx, cmd)
 	if !errors.Is(err, ErrUnknown) {
 		batch.ans, batch.err = ans, b.judgeBatch(ans, err, batch.steps)

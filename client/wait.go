@@ -165,7 +165,7 @@ func passes(res *boardpb.Result) bool {
 	case boardpb.Outcome_OUTCOME_HELD:
 		return true
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
-		return res.Field != boardpb.FieldFinished
+		return res.Field != boardpb.FieldFinished && !passedOver(res)
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		switch res.Field {
 		case "blocked", boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit:

@@ -68,15 +68,17 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	returned := false
 	defer func() {
 		if !returned {
-			w.attemptsEnded(w.endAll(leases, func(i int) Attempt { return w.abandon(leases[i]) }))
+			w.abandon(recover(), leases...)
 		}
 	}()
 	for _, lease := range leases {
 		lease.lastTry.Store(w.isLast(lease))
 	}
+	leases[0].restOfBatch.Store(new(leases[1:]))
 	results, err := w.batch.fn(underLeases(ctx, leases...), slices.Clone(leases))
 	returned = true
 	results = w.resultsFor(leases, results, err)
+	w.logBatchCauses(leases, results)
 	w.attemptsEnded(w.endAll(leases, func(i int) Attempt {
 		ended, _ := w.finish(w.working, leases[i], results[i].Done, results[i].Err)
 		return ended
@@ -142,10 +144,10 @@ func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure erro
 
 // endAll ends the attempts at some items of one loop in one commit.
 func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
-	return together(leases, end, func(part []*boardpb.WorkStep) (answer, error) {
+	return together(leases, end, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
 		ctx, cancel := w.closingContext()
 		defer cancel()
-		return leases[0].loop.finishSteps(ctx, part)
+		return leases[0].loop.finishSteps(ctx, part, report)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
 )
 
 // WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.
@@ -36,6 +35,11 @@ type WorkOptions struct {
 	// LoopPerItem gives each item a new loop, so that the locks, waits and views of files that its work
 	// leaves behind end with it. That costs three more commits for each item. Loop.Nonce is then ignored.
 	LoopPerItem bool
+	// NoLogs keeps what the function writes to its lease from the board. Progress, counts and reasons are still sent.
+	NoLogs bool
+	// BackOffAlone has the board slow this worker down after it has failed several different items in a row, even if
+	// no other worker does better. OnError hears when a worker backs off. It does nothing below feature level 4.
+	BackOffAlone bool
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
 	Abort <-chan struct{}
@@ -51,6 +55,7 @@ type WorkOptions struct {
 type Done struct {
 	Result     []byte
 	ResultsKey string
+	FromStdout bool // Result is what Lease.Stdout got, so the log of a completed item leaves that out
 }
 
 var (
@@ -82,7 +87,7 @@ const partingTime = 3 * time.Second
 // The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
 // loops and returns nil. fn's own context ends only when its lease is lost, its item is cancelled,
 // its time is up or the work is aborted; fn should then return. If fn panics or calls runtime.Goexit, its
-// attempt fails and the worker stops. The panic is not recovered.
+// attempt fails and the worker stops. The board gets the value and the stack, and the panic goes on.
 //
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
@@ -102,7 +107,7 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	}
 	w.b, w.opts, w.began, w.waiting = b, opts, time.Now(), newTurn()
 	w.started, w.ranDry, w.burst = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
-	w.retryAfter = (*Lease).RetryAfter
+	w.retryAfter, w.process = (*Lease).RetryAfter, workerProcess(opts)
 	if opts.RetryAfter > 0 {
 		w.retryAfter = func(*Lease) time.Duration { return opts.RetryAfter }
 	}
@@ -133,10 +138,11 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		if loop.Nonce != "" { // the same nonce would give every slot the same loop
 			loop.Nonce = fmt.Sprintf("%s-%d", loop.Nonce, i)
 		}
-		slots.Go(func() { w.runSlot(loop) })
+		slots.Go(func() { w.runSlot(loop, i) })
 	}
-	w.runSlot(opts.Loop) // on this goroutine, so that the caller of a single worker can recover a panic
+	w.runSlot(opts.Loop, 0) // on this goroutine, so that the caller of a single worker can recover a panic
 	slots.Wait()
+	w.flushLogs()
 	stopMonitor()
 	monitor.Wait()
 	w.finalProgress()
@@ -151,6 +157,9 @@ type worker struct {
 	fn    func(context.Context, *Lease) (Done, error)
 	batch *batchWork // in place of fn
 	began time.Time
+
+	process  *boardpb.Process // without a slot
+	backsOff atomic.Bool      // OnError has heard so since the last completion
 
 	retryAfter func(*Lease) time.Duration   // of a failed item
 	onAnswer   func(*boardpb.Result, error) // if set, it hears each answer to a command that is to end a lease
@@ -210,7 +219,7 @@ func survivable(err error) bool {
 }
 
 // runSlot works on one item after the other until the worker stops.
-func (w *worker) runSlot(opts LoopOptions) {
+func (w *worker) runSlot(opts LoopOptions, slot int) {
 	var loop *Loop
 	defer func() { w.close(loop) }()
 	var current atomic.Pointer[Lease]
@@ -227,7 +236,7 @@ func (w *worker) runSlot(opts LoopOptions) {
 	for failures := 0; w.claiming.Err() == nil; {
 		var err error
 		if loop == nil {
-			loop, err = w.b.OpenLoop(w.claiming, opts)
+			loop, err = w.openLoop(opts, slot)
 		}
 		worked := false
 		if err == nil {
@@ -236,7 +245,7 @@ func (w *worker) runSlot(opts LoopOptions) {
 		if worked && w.opts.LoopPerItem {
 			used := loop
 			if loop = nil; w.claiming.Err() == nil { // first, so that the name never seems to have left the board
-				loop, err = w.b.OpenLoop(w.claiming, opts)
+				loop, err = w.openLoop(opts, slot)
 			}
 			w.close(used)
 		}
@@ -302,7 +311,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	returned := false
 	defer func() {
 		if !returned {
-			w.attemptEnded(w.abandon(lease))
+			w.abandon(recover(), lease)
 		}
 	}()
 	lease.lastTry.Store(w.isLast(lease))
@@ -314,80 +323,6 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 func (w *worker) claimOp() *boardpb.ClaimNext {
 	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration), MaxAttempts: w.limitToSend(),
 		TimeLimitMs: wholeMillis(w.opts.TimeLimit)}
-}
-
-// next claims the next item or batch, and waits if no item is ready.
-func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
-	n := w.wanted()
-	claim := func(ctx context.Context, wait time.Duration) ([]*Lease, error) {
-		send := func(op *boardpb.ClaimNext) ([]*Lease, error) {
-			leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, n)
-			_, err = lenient(res, err)
-			return leases, err
-		}
-		op := w.claimOp()
-		leases, err := send(op)
-		if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
-			w.limitRefused.note()
-			return send(w.claimOp())
-		}
-		return leases, err
-	}
-	// The first answer tells the client how large the items are, and so how many claims the link can carry.
-	if !concurrent.Closed(w.started) {
-		select {
-		case w.first <- struct{}{}:
-			defer w.first.give()
-		case <-w.started:
-		case <-w.claiming.Done():
-			return nil, w.claiming.Err()
-		}
-	}
-	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
-	ctx, cancel := outlast(w.claiming, partingTime)
-	leases, err := claim(ctx, 0)
-	cancel()
-	if err != nil {
-		return nil, err
-	}
-	w.startOnce.Do(func() { close(w.started) })
-	if len(leases) > 0 {
-		w.wakeIdleSlots()
-		return leases, nil
-	}
-	if w.opts.UntilEmpty {
-		concurrent.Notify(w.ranDry)
-	}
-	select {
-	case w.waiting <- struct{}{}:
-	case <-w.burst:
-		return nil, nil
-	case <-w.claiming.Done():
-		return nil, w.claiming.Err()
-	}
-	defer w.waiting.give()
-	asked, waited := time.Now(), false
-	leases, err = claim(WithOnWait(w.claiming, func(res *boardpb.Result) {
-		waited = true
-		awaitedIn(w.claiming).begin(res)
-	}), itemWait)
-	switch {
-	case len(leases) == 0 && err == nil:
-		err = w.b.c.rest(w.claiming, idle-time.Since(asked)) // a wait that ends at once must not spin
-	case len(leases) > 0 && !waited:
-		w.wakeIdleSlots()
-	}
-	return leases, err
-}
-
-// burstFanOut is how many idle slots a slot wakes when it finds an item that was ready. A burst so fills all
-// slots in a few commits, and items that trickle in wake none.
-const burstFanOut = 4
-
-func (w *worker) wakeIdleSlots() {
-	for range burstFanOut {
-		concurrent.Notify(w.burst)
-	}
 }
 
 func (w *worker) close(loop *Loop) {

@@ -43,6 +43,7 @@ func (w *worker) attemptEnded(a Attempt) {
 	switch a.Outcome {
 	case AttemptDone:
 		w.progress.Done++
+		w.backsOff.Store(false)
 	case AttemptFailed, AttemptParked:
 		w.progress.Failed++
 	case AttemptGivenBack:

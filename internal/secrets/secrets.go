@@ -35,25 +35,3 @@ func Find(environ []string, more ...string) (list List) {
 	slices.SortStableFunc(list, func(a, b string) int { return len(b) - len(a) })
 	return list
 }
-
-// Mask replaces the secrets in a text. It finds all of them first, because replacing one would hide another that overlaps it.
-func (l List) Mask(text string) string {
-	type span struct{ start, end int }
-	var spans []span
-	for _, secret := range l {
-		for _, rest, found := strings.Cut(text, secret); found; _, rest, found = strings.Cut(rest, secret) {
-			end := len(text) - len(rest)
-			spans = append(spans, span{end - len(secret), end})
-		}
-	}
-	slices.SortFunc(spans, func(a, b span) int { return a.start - b.start })
-	var masked strings.Builder
-	from := 0
-	for _, s := range spans {
-		if s.start >= from {
-			masked.WriteString(text[from:s.start] + hidden)
-		}
-		from = max(from, s.end)
-	}
-	return masked.String() + text[from:]
-}

@@ -1,0 +1,129 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	maxReason = 512     // bytes of valid UTF-8 that a failure may carry
+	maxCause  = 8 << 10 // bytes of an error or a stack in a log, so that the job's own output stays
+)
+
+// safeText masks a text and makes it one that the board takes.
+func (c *Client) safeText(text string) string {
+	return c.secrets().Mask(strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", ""), ""))
+}
+
+func cutText(text string, bytes int) string {
+	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
+}
+
+// wordsOf is the text of an error for the board. Of a huge one it keeps both ends, because wrapping puts the root cause last.
+func (c *Client) wordsOf(err error) string {
+	text := c.safeText(err.Error())
+	switch {
+	case strings.TrimSpace(text) == "":
+		for errors.Unwrap(err) != nil {
+			err = errors.Unwrap(err)
+		}
+		return fmt.Sprintf("an error of type %T without a message", err)
+	case len(text) > maxCause:
+		return strings.ToValidUTF8(text[:maxCause/2]+" … "+text[len(text)-maxCause/2:], "")
+	}
+	return text
+}
+
+// addsNothing tells an error that only repeats what the board knows. One that wraps these has words of its own.
+func addsNothing(err error) bool {
+	if later, ok := errors.AsType[retryAfterError](err); ok && later.cause == nil {
+		return err.Error() == later.Error()
+	}
+	return slices.Contains([]error{nil, context.Canceled, ErrLost, ErrItemCancelled, ErrTimeLimit, ErrWorkEnded, errNoResult}, err)
+}
+
+// logCause keeps an error that no reason carries whole.
+func (l *Lease) logCause(err error) {
+	if !addsNothing(err) && l.sendsOutput() {
+		l.openLog().Explain(l.loop.c.wordsOf(err))
+	}
+}
+
+// needsLog tells whether a function's error will not become the reason of a failure, or not all of it.
+func (w *worker) needsLog(lease *Lease, err error) bool {
+	if addsNothing(err) || !lease.sendsOutput() {
+		return false
+	}
+	if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock {
+		return false // see overdueWith
+	}
+	_, postpones := errors.AsType[retryAfterError](err)
+	return postpones || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil || len(err.Error()) > maxReason
+}
+
+// overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.
+func (l *Lease) overdueWith(err error) error {
+	switch {
+	case addsNothing(err):
+		return l.overdue()
+	case errors.Is(err, ErrTimeLimit):
+		return explained{err.Error(), ErrTimeLimit}
+	}
+	return fmt.Errorf("%w: %s", l.overdue(), l.loop.c.wordsOf(err))
+}
+
+// logBatchCauses moves the log of a batch to its first item that is not done, because a purge of the done items
+// takes their logs too. A cause that the others have in common with that item is stored once.
+func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
+	first := slices.IndexFunc(results, func(r ItemResult) bool { return r.Err != nil })
+	if first < 0 {
+		return
+	}
+	carrier, cause, shared := leases[first], results[first].Err, leases[0].log.Load()
+	if shared != nil && first > 0 {
+		carrier.openLog().Copy(shared)
+	}
+	logged := w.needsLog(carrier, cause)
+	if logged {
+		carrier.logCause(cause)
+	}
+	for i := first + 1; i < len(leases); i++ {
+		if err := results[i].Err; err != nil && (shared != nil || logged && err.Error() == cause.Error()) {
+			leases[i].openLog().Share(carrier.openLog())
+		}
+	}
+}
+
+var errNoReturn = errors.New("the work function panicked or called runtime.Goexit")
+
+// abandon ends the attempts of a function that did not return, and then lets its panic go on. Its slot is gone, so the worker stops.
+func (w *worker) abandon(panicked any, leases ...*Lease) {
+	cause := errNoReturn
+	if panicked != nil {
+		cause = fmt.Errorf("%w: %v", errNoReturn, panicked)
+	}
+	w.stop(fmt.Errorf("%s: %w", leases[0].Key(), cause))
+	_, _ = fmt.Fprintln(leases[0].Stderr(), cutText(strings.TrimSpace(string(debug.Stack())), maxCause))
+	leases[0].logCause(cause)
+	w.logBatchCauses(leases, slices.Repeat([]ItemResult{{Err: cause}}, len(leases)))
+	end := func(i int) Attempt {
+		defer leases[i].endLog()
+		if ended, over := w.overruled(leases[i], cause); over {
+			return ended
+		}
+		if leases[i].Context().Err() != nil {
+			return w.lookUp(leases[i], cause)
+		}
+		return w.fail(leases[i], cause)
+	}
+	w.attemptsEnded(w.endAll(leases, end))
+	if w.flushLogs(); panicked != nil {
+		panic(panicked)
+	}
+}

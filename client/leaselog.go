@@ -1,0 +1,91 @@
+package client
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/joblog"
+)
+
+// Stderr returns a writer to the attempt's log, which [Board.Logs] and `raftboard logs` read. A write never fails and never
+// waits for the board, which gets the last 32 KiB about once a second and when the attempt ends. The client masks its
+// token, and the values of environment variables that are named like keys, tokens, secrets or passwords.
+//
+// In WorkBatch, what the first lease gets is the log of the whole batch. Below feature level 4 the board keeps no log.
+func (l *Lease) Stderr() io.Writer { return logWriter{l, false} }
+
+// Stdout is Stderr for the other stream of the log. See also Done.FromStdout.
+func (l *Lease) Stdout() io.Writer { return logWriter{l, true} }
+
+// Logger returns a logger that writes lines of text to [Lease.Stderr], from the level Info up.
+func (l *Lease) Logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(l.Stderr(), nil))
+}
+
+type logWriter struct {
+	lease  *Lease
+	stdout bool
+}
+
+func (w logWriter) Write(p []byte) (int, error) {
+	if len(p) > 0 && w.lease.sendsOutput() {
+		w.lease.batchLog().Print(w.stdout, p)
+	}
+	return len(p), nil
+}
+
+func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.worker.opts.NoLogs }
+
+// Progress says how far the attempt is, without waiting for the board. The text is masked and cut to 512 bytes, and an
+// empty one leaves the last in place. Counts, such as tokens, are totals of this attempt, so a repeat adds nothing.
+//
+// It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
+// report, if any. Below feature level 4 the board keeps no progress, which is no error.
+func (l *Lease) Progress(text string, counts map[string]float64) error {
+	for name, n := range counts {
+		if name == "" || len(name) > 32 || plainWord(name) != name {
+			return badCounts("use 1 to 32 letters, digits, dots, dashes and underscores", "%.40q is not a name", name)
+		}
+		if math.IsNaN(n) || n < 0 || n > 1e15 {
+			return badCounts("use a number from 0 to 1e15", "%s is %v", name, n)
+		}
+	}
+	log := l.batchLog()
+	if !log.Progress(cutText(l.loop.c.safeText(text), boardpb.MaxProgressBytes), counts) {
+		return badCounts("use fewer names", "an item has at most %d names", boardpb.MaxCountNames)
+	}
+	if refused := log.Refusal(); refused != nil && refused.Code != boardpb.Code_CODE_NOT_ACTIVE {
+		return &Error{Result: refused}
+	}
+	return nil
+}
+
+func badCounts(hint, format string, args ...any) error {
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Message: "counts: " + fmt.Sprintf(format, args...), Hint: hint}}
+}
+
+// openLog makes the log at its first use, so that a silent job pays nothing for it.
+func (l *Lease) openLog() *joblog.Log {
+	if l.log.Load() == nil {
+		var owner any = l.loop
+		if l.loop.worker != nil {
+			owner = l.loop.worker
+		}
+		l.log.CompareAndSwap(nil, l.loop.b.reporter().Open(owner, l.id.key, l.id.generation))
+	}
+	return l.log.Load()
+}
+
+// batchLog is openLog for what the job itself says, which concerns the rest of its batch too.
+func (l *Lease) batchLog() *joblog.Log {
+	log := l.openLog()
+	if rest := l.restOfBatch.Load(); rest != nil && l.restOfBatch.CompareAndSwap(rest, nil) {
+		for _, other := range *rest {
+			other.openLog().Share(log)
+		}
+	}
+	return log
+}

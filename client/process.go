@@ -1,0 +1,65 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// ThisProcess names the host and the id of this process, for LoopOptions.Process.
+func ThisProcess() *boardpb.Process {
+	host, _ := os.Hostname() // the board takes an empty one
+	return &boardpb.Process{Host: cutText(plainWord(host), 64), Pid: uint32(os.Getpid())}
+}
+
+// plainWord replaces the characters that the board does not take in the name of a host or a count.
+func plainWord(s string) string {
+	return strings.Map(func(c rune) rune {
+		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' {
+			return c
+		}
+		return '-'
+	}, s)
+}
+
+// Slot numbers the slots of a worker from 0, for instance to choose a GPU. Outside a worker it is that of LoopOptions.Process.
+func (l *Lease) Slot() int { return l.loop.slot }
+
+// submitOpen opens a loop with its process, or without if the cluster is below feature level 4.
+func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *boardpb.Process) (answer, error) {
+	if process != nil && !b.noReports.recent() {
+		named := proto.CloneOf(op)
+		named.Process = process
+		ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
+		if b.learnOfReports(ans.result); ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+			return ans, err
+		}
+	}
+	return b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
+}
+
+func workerProcess(opts WorkOptions) *boardpb.Process {
+	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
+	p.WorkerId, p.Pattern, p.BacksOffAlone = randomHex(8), opts.Pattern, opts.BackOffAlone
+	return p
+}
+
+func (w *worker) openLoop(opts LoopOptions, slot int) (*Loop, error) {
+	named := opts
+	named.Process = proto.CloneOf(w.process)
+	named.Process.Slot = new(uint32(slot))
+	loop, err := w.b.OpenLoop(w.claiming, named)
+	if errors.Is(err, ErrBadRequest) { // if the pattern is at fault, the claim's refusal says so better
+		loop, err = w.b.OpenLoop(w.claiming, opts)
+	}
+	if err == nil {
+		loop.worker, loop.slot = w, slot
+	}
+	return loop, err
+}

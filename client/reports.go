@@ -1,0 +1,154 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/joblog"
+	"raftboard/internal/secrets"
+)
+
+func (b *Board) reporter() *joblog.Reporter {
+	if b.reports.Load() == nil {
+		b.reports.CompareAndSwap(nil, joblog.NewReporter(joblog.Link{Send: b.sendReport, Secrets: b.c.secrets,
+			Start: func(task func(context.Context)) { b.c.start(func() { task(b.c.ctx) }) }}))
+	}
+	return b.reports.Load()
+}
+
+// secrets does not call Config.TokenFunc, which may be slow, but knows what that gave to the last session.
+func (c *Client) secrets() secrets.List {
+	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current() // what the file held before stays a secret
+	used, _ := c.usedToken.Load().(string)
+	return c.knownSecrets.Find(os.Environ(), token, used)
+}
+
+func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardpb.Result, error) {
+	if b.noReports.recent() {
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE}, nil
+	}
+	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: report}})
+	if b.learnOfReports(ans.result); err == nil {
+		_, err = refusal(ans.result)
+	}
+	if refused, ok := errors.AsType[*Error](err); ok && !survivable(err) && !errors.Is(err, ErrUnauthenticated) {
+		return refused.Result, nil
+	}
+	return ans.result, err
+}
+
+// learnOfReports takes the answer to a command that needs feature level 4.
+func (b *Board) learnOfReports(res *boardpb.Result) {
+	if res.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
+		b.takesReports.Store(true)
+	} else if res.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+		b.noReports.note()
+	}
+}
+
+// submitLast sends a command that ends the lease, with the rest of the log. That rides only if the cluster
+// is known to take it, so that no result is ever refused for its log.
+func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+	log := l.log.Load()
+	if log == nil {
+		return l.submit(ctx, work, cmd)
+	}
+	report, answered := log.Ride(cmd.GetComplete() != nil)
+	if report != nil && l.loop.b.takesReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
+		cmd.WithReport = &boardpb.Report{Attempts: []*boardpb.AttemptReport{report}}
+	}
+	ans, err := l.submit(ctx, work, cmd)
+	answered(ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK, cmd.WithReport != nil)
+	return ans, err
+}
+
+// reportOf joins the reports of a batch's steps. It takes those that do not fit out of their tickets.
+func reportOf(tickets []*ticket) *boardpb.Report {
+	var attempts []*boardpb.AttemptReport
+	room := sync.OnceValue(func() int {
+		left := maxStepsBytes
+		for _, t := range tickets {
+			left -= proto.Size(t.step) + packedExtra
+		}
+		return min(left, boardpb.MaxReportBytes)
+	})
+	used := 0
+	for _, t := range tickets {
+		if t.report == nil {
+			continue
+		}
+		if size := proto.Size(t.report); used+size <= room() {
+			attempts, used = append(attempts, t.report.Attempts...), used+size
+		} else {
+			t.report = nil
+		}
+	}
+	if attempts == nil {
+		return nil
+	}
+	return &boardpb.Report{Attempts: attempts}
+}
+
+func (l *Lease) noteResult(done Done) {
+	if log := l.log.Load(); log != nil {
+		log.ResultIsStdout(done.FromStdout)
+	}
+}
+
+func (l *Lease) endLog() {
+	if log := l.log.Load(); log != nil {
+		log.End()
+	}
+}
+
+// flushLogs sends what could not ride on the ends of some leases, because the process may exit next. A worker leaves that to
+// its next report. If the board does not answer, the attempts have ended all the same, and the client keeps trying.
+func (l *Loop) flushLogs(ctx context.Context, leases ...*Lease) {
+	var logs []*joblog.Log
+	for _, lease := range leases {
+		if log := lease.log.Load(); log != nil && l.worker == nil && !lease.finishing.Load() {
+			logs = append(logs, log)
+		}
+	}
+	if len(logs) == 0 {
+		return
+	}
+	if errors.Is(context.Cause(ctx), ErrWorkEnded) { // it is the context of the lease that has just ended
+		ctx = context.WithoutCancel(ctx)
+	}
+	_ = l.b.reporter().Flush(ctx, logs...)
+}
+
+// closeLogs is flushLogs for all attempts of a loop that closes.
+func (l *Loop) closeLogs(ctx context.Context) {
+	r := l.b.reports.Load()
+	if r == nil {
+		return
+	}
+	for _, lease := range l.Leases() {
+		lease.endLog()
+	}
+	logs := r.Waiting(l)
+	for _, log := range logs {
+		log.End()
+	}
+	_ = r.Flush(ctx, logs...)
+}
+
+func (w *worker) flushLogs() {
+	r := w.b.reports.Load()
+	if r == nil {
+		return
+	}
+	ctx, cancel := w.callContext(closingTime)
+	defer cancel()
+	if err := r.Flush(ctx, r.Waiting(w)...); err != nil {
+		w.report(fmt.Errorf("the last output of some attempts has not reached the board: %w", err))
+	}
+}

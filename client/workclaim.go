@@ -1,0 +1,114 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+)
+
+// next claims the next item or batch, and waits if no item is ready.
+func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
+	// The first answer tells the client how large the items are, and so how many claims the link can carry.
+	if !concurrent.Closed(w.started) {
+		select {
+		case w.first <- struct{}{}:
+			defer w.first.give()
+		case <-w.started:
+		case <-w.claiming.Done():
+			return nil, w.claiming.Err()
+		}
+	}
+	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch.
+	for yields := w.wanted() > 1 && len(w.waiting) > 0; w.claiming.Err() == nil; yields = false {
+		var notBefore time.Time
+		if !yields {
+			// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
+			ctx, cancel := outlast(w.claiming, partingTime)
+			leases, pause, err := w.claim(ctx, holding, loop, 0)
+			cancel()
+			if err != nil {
+				return nil, err
+			}
+			w.startOnce.Do(func() { close(w.started) })
+			if len(leases) > 0 {
+				w.wakeIdleSlots()
+				return leases, nil
+			}
+			notBefore = time.Now().Add(pause)
+		}
+		if w.opts.UntilEmpty {
+			concurrent.Notify(w.ranDry)
+		}
+		select {
+		case w.waiting <- struct{}{}:
+			return w.waitForItems(holding, loop, time.Until(notBefore))
+		case <-w.burst:
+		case <-w.claiming.Done():
+		}
+	}
+	return nil, w.claiming.Err()
+}
+
+// waitForItems is for the slot that has taken the turn to wait. It polls while the board passes the worker over.
+func (w *worker) waitForItems(holding context.Context, loop *Loop, pause time.Duration) (leases []*Lease, err error) {
+	defer w.waiting.give()
+	for {
+		if pause > 0 {
+			if err := w.b.c.rest(w.claiming, pause); err != nil {
+				return nil, err
+			}
+		}
+		asked, waited := time.Now(), false
+		leases, pause, err = w.claim(WithOnWait(w.claiming, func(res *boardpb.Result) {
+			waited = true
+			awaitedIn(w.claiming).begin(res)
+		}), holding, loop, itemWait)
+		switch {
+		case pause > 0:
+			continue
+		case len(leases) == 0 && err == nil:
+			err = w.b.c.rest(w.claiming, idle-time.Since(asked)) // a wait that ends at once must not spin
+		case len(leases) > 0 && !waited:
+			w.wakeIdleSlots()
+		}
+		return leases, err
+	}
+}
+
+// A worker that is passed over asks again before a long pause is over, because the better worker may leave.
+const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
+
+// claim asks for an item or a batch. The pause is 0 unless the board passes the worker over.
+func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause time.Duration, _ error) {
+	op := w.claimOp()
+	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
+	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
+		w.limitRefused.note()
+		return w.claim(ctx, holding, loop, wait)
+	}
+	if res, err = lenient(res, err); !passedOver(res) {
+		return leases, 0, err
+	}
+	if res.Field == boardpb.FieldBackingOff && !w.backsOff.Swap(true) {
+		w.report(errors.New(res.Message))
+	}
+	return nil, min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause), nil
+}
+
+// passedOver tells that items are ready, but not for this worker. Such a claim cannot wait in line.
+func passedOver(res *boardpb.Result) bool {
+	return res.GetField() == boardpb.FieldLeftToOthers || res.GetField() == boardpb.FieldBackingOff
+}
+
+// burstFanOut is how many idle slots a slot wakes when it finds an item that was ready. A burst so fills all
+// slots in a few commits, and items that trickle in wake none.
+const burstFanOut = 4
+
+func (w *worker) wakeIdleSlots() {
+	for range burstFanOut {
+		concurrent.Notify(w.burst)
+	}
+}
