@@ -111,7 +111,11 @@ func (t *Taker) open(ctx context.Context, wait time.Duration) (err error) {
 	if wait > 0 {
 		ttl = WaiterTTL
 	}
-	t.Loop, err = t.Board.OpenLoop(ctx, client.LoopOptions{TTL: ttl})
+	process := client.ThisProcess()
+	if t.HandsOver { // another process does the work
+		process.Pid = 0
+	}
+	t.Loop, err = t.Board.OpenLoop(ctx, client.LoopOptions{TTL: ttl, Process: process})
 	return Refused(err)
 }
 

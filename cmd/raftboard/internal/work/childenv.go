@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -42,12 +43,14 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease, urls *nodeUR
 	shallowest := slices.MinFunc(leases, func(a, b *client.Lease) int { return a.Depth() - b.Depth() })
 	return urls.addTo(ctx, append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", shallowest.Depth()), "RAFTBOARD_BATCH_ITEM="+shallowest.Key(),
-		batchVariable+"="+listAttempts(leases),
+		batchVariable+"="+listAttempts(leases), slotEnv(leases[0]),
 		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
 		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", cli.ReleaseParksVariable+"=false"))
 }
 
 const slotVariable = "RAFTBOARD_SLOT"
+
+func slotEnv(held *client.Lease) string { return slotVariable + "=" + strconv.Itoa(held.Slot()) }
 
 func writeNeeds(needs []*boardpb.Need) (path string, err error) {
 	var lines []byte

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"errors"
 	"os"
 
 	"raftboard/client"
@@ -12,11 +13,25 @@ const noLogsUsage = "keep no log of CMD's output on the board"
 
 // logOf sends a command's output to the log of an attempt.
 func (a *app) logOf(held *client.Lease, show func(lines string)) job.Log {
-	return job.Log{Show: show, Mask: a.mask}
+	return job.Log{Show: show, Stdout: held.Stdout(), Stderr: held.Stderr(), Mask: a.mask}
 }
 
 // mask reads the token's file each time, because that may be replaced while a worker runs.
 func (a *app) mask(text string) string {
 	token, _ := os.ReadFile(a.g.TokenFile) // without the file, the commands have no token to print
 	return secrets.Find(os.Environ(), a.g.Token, string(token)).Mask(text)
+}
+
+// stillToLog is what the log lacks about a command that has ended its own attempt, or nil.
+func stillToLog(ended client.Attempt, ending error) error {
+	if _, exitedWell := errors.AsType[*job.UnfinishedError](ending); exitedWell {
+		return nil
+	}
+	if exit, is := errors.AsType[*job.ExitError](ending); is {
+		ending = &job.ExitError{Status: exit.Status} // without the output
+	}
+	if ended.Outcome == client.AttemptDone {
+		return afterCompletion(ending)
+	}
+	return ending
 }

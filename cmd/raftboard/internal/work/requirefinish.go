@@ -97,6 +97,9 @@ func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease
 	case ended.Outcome == client.AttemptDone:
 		a.console.Warn("the command completed %s", held.Key())
 		if exit != nil {
+			if !f.noLogs {
+				_, _ = fmt.Fprintf(held.Stderr(), "\nraftboard: %v\n", stillToLog(ended, exit)) // it cannot fail
+			}
 			a.console.WarnOfLoss("%s stays done, but %v", held.Key(), afterCompletion(exit))
 		}
 		return nil

@@ -101,6 +101,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			case runner.Text && runner.RequireFinish:
 				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
 			}
+			opts.BackOffAlone = runner.RequireFinish
 			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1])
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
 				return err
@@ -132,6 +133,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "wait this long before retrying a failed item (default: 1s, doubling up to 5m)")
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
+	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
 	c.Flags().BoolVar(&runner.RequireFinish, "require-finish", false, requireFinishUsage)
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
@@ -203,12 +205,15 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 	running, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	if err = w.checkLogin(); err == nil {
 		done.Result, err = w.runFor(running, lease)
+		done.FromStdout = err == nil
 	}
 	stop()
 	if w.loopPerItem {
 		w.forgetLoopAfter(lease)
 		// If it has ended, the worker sends nothing that the board would refuse.
-		lease.EndedElsewhere(w.aborted)
+		if ended, itself := lease.EndedElsewhere(w.aborted); itself {
+			err = stillToLog(ended, err)
+		}
 	}
 	return done, w.blame(err)
 }
@@ -266,7 +271,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, erro
 	if w.runner.Prompt {
 		input = promptFor(ctx, lease, input, w.runner.Instruction)
 	}
-	result, err := w.runner.Run(ctx, input, env, w.logOf(lease, w.display.linesOf("["+lease.Key()+"] ")))
+	result, err := w.runner.Run(ctx, input, append(env, slotEnv(lease)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] ")))
 	return result, w.explain(lease, err)
 }
 
