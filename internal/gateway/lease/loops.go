@@ -105,7 +105,7 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 	ls.cache[key] = entry
 }
 
-// OpenLoop opens a loop. Below feature level 4 it does so without the process.
+// OpenLoop opens a loop under the request's idempotency key. Below feature level 4 it does so without the process.
 func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boardpb.Result, error) {
 	res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 	// A key seems reused if its first try arrived before the level rose.
@@ -117,20 +117,6 @@ func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boar
 	return res, err
 }
 
-// open opens a loop on the way to a request's own command, whose idempotency key it must not use.
-func (c Caller) open(ctx context.Context, b *client.Board, nonce, label string, ttl time.Duration) (id string, err error) {
-	if c.Process != nil {
-		op := &boardpb.LoopOpen{Nonce: nonce, Label: label, TtlMs: ttl.Milliseconds(), Process: c.Process}
-		res, err := OpenLoop(client.WithIdempotencyKey(ctx, ""), b, op)
-		return res.GetLoop(), err
-	}
-	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: nonce, Label: label, TTL: ttl, Manual: true})
-	if err != nil {
-		return "", err
-	}
-	return loop.ID(), nil
-}
-
 // openAgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
 // commit, which Loops.With saves.
 func openAgentLoop(ctx context.Context, who Caller) (*client.Loop, error) {
@@ -138,11 +124,11 @@ func openAgentLoop(ctx context.Context, who Caller) (*client.Loop, error) {
 	if name == "" {
 		return nil, badRequest("loop", "this call needs to know which agent makes it", "send the header Raftboard-Agent with a name that only this agent uses")
 	}
-	id, err := who.open(ctx, b, name, name, cmp.Or(who.TTL, AgentTTL))
+	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: name, Label: name, TTL: cmp.Or(who.TTL, AgentTTL), Manual: true, Process: who.Process})
 	if err != nil {
 		return nil, err
 	}
-	return b.AttachLoop(id), nil
+	return b.AttachLoop(loop.ID()), nil
 }
 
 // With calls use with the caller's attached loop. If an agent's loop turns out to have ended, it
@@ -214,11 +200,11 @@ func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop stri
 	for retries := 2; ; retries, id = retries-1, "" {
 		opened := id == ""
 		if opened {
-			loop, err := who.open(ctx, who.board(), "", "claim", privateTTL)
+			loop, err := who.board().OpenLoop(ctx, client.LoopOptions{Label: "claim", TTL: privateTTL, Manual: true, Process: who.Process})
 			if err != nil {
 				return err
 			}
-			id = loop
+			id = loop.ID()
 		}
 		empty, err := use(id, opened)
 		if loopGone(err) && retries > 0 {
