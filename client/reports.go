@@ -16,10 +16,13 @@ import (
 
 func (b *Board) reporter() *joblog.Reporter {
 	if b.reports.Load() == nil {
-		b.reports.CompareAndSwap(nil, joblog.NewReporter(joblog.Link{Send: b.sendReport, Secrets: b.c.secrets,
-			Start: func(task func(context.Context)) { b.c.start(func() { task(b.c.ctx) }) }}))
+		b.reports.CompareAndSwap(nil, joblog.NewReporter(b.reportLink()))
 	}
 	return b.reports.Load()
+}
+
+func (b *Board) reportLink() joblog.Link {
+	return joblog.Link{Send: b.sendReport, Secrets: b.c.secrets, Start: func(task func(context.Context)) { b.c.start(func() { task(b.c.ctx) }) }}
 }
 
 // secrets does not call Config.TokenFunc, which may be slow, but knows what that gave to the last session.
