@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { accessTests } from "./access.ts";
+import { attemptTests } from "./attempts.ts";
 import { blackboardTests } from "./blackboard.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
@@ -74,7 +75,7 @@ test("the demo shows a failover, and ends on Ctrl-C", async (t) => {
   await confirm(page, "Retried claims/f-1");
   await see(page, /peak [1-9]/);
   const term = await eventually(() => /^.*leads term (\d+)/s.exec(demoLog)?.[1] ?? assert.fail(demoLog));
-  await follow(page, "Cluster");
+  await follow(page, "System");
   await see(page.locator("td[data-label=Term]"), term);
   await see(page.locator("td[data-label='Round trips']"), /to node-\d <?\d+ ms/);
   assert.ok(demo.kill("SIGINT"), demoLog);
@@ -146,6 +147,7 @@ blackboardTests();
 steeringTests();
 teamTests();
 accessTests();
+attemptTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");

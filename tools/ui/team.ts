@@ -29,7 +29,7 @@ export function teamTests() {
     const page = await open(t, "asking/now");
     for (const text of ["Tabs or spaces?", "Works on claims/parser", "Has locked src/parser.go"]) await see(question(page, mine), text);
     await titled(page, "(4) Now");
-    await page.getByRole("link", { name: "Questions 4" }).waitFor();
+    await page.getByRole("link", { name: "Team 4" }).waitFor();
     await audit(page, "needs-you");
 
     await replyBox(page, mine).pressSequentially("Tabs, ");

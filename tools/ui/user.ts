@@ -52,7 +52,7 @@ export async function confirm(page: Page, outcome: string | RegExp) {
 }
 
 export async function audit(page: Page, name: string) {
-  if (process.env.UI_SCREENSHOTS) await page.screenshot({ path: `${process.env.UI_SCREENSHOTS}/${name}.png` });
+  if (process.env.UI_SCREENSHOTS) await page.screenshot({ path: `${process.env.UI_SCREENSHOTS}/${name}.png`, fullPage: true });
   if (await page.evaluate("!window.axe")) await page.evaluate(axe.source);
   const violations = await page.evaluate<axe.Result[]>("axe.run({preload: false, resultTypes: ['violations']}).then((r) => r.violations)");
   assert.deepEqual(

@@ -40,7 +40,16 @@ type Forecast = {
   rule?: string;
   open?: boolean;
 };
-type Steered = { changed: number; dependents?: number; held?: number; forbidden?: number; skipped?: number; done?: number };
+type Steered = {
+  changed: number;
+  dependents?: number;
+  held?: number;
+  forbidden?: number;
+  skipped?: number;
+  done?: number;
+  outdated?: number;
+  outdated_keys?: string[];
+};
 type Retried = { by: string; note?: string; result_ref?: string; worker?: string };
 type Preview = { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
 type FailureGroup = { id: string; reason: string; count: number; parked: number; example: { key: string; reason: string }; time?: string };
@@ -55,6 +64,48 @@ type WorkerRow = {
   per_second: number;
   last_seen?: string;
   last_error?: Preview & { key: string; time: string };
+  processes?: ProcessRow[];
+};
+type Process = { host: string; pid: number; slot?: number; worker_id?: string; pattern?: string };
+type ProcessRow = {
+  process: Process;
+  failures: number;
+  backing_off: boolean;
+  probe_in_ms?: number;
+  last_error_key?: string;
+  last_error?: string;
+};
+type Sums = Record<string, number | { rawJSON: string }>;
+type Run = { counts: Queue; sums: Sums };
+type AttemptRow = {
+  generation: number;
+  attempt?: number;
+  worker: string;
+  process?: Process;
+  began_wall_ms?: number;
+  ran_ms: number;
+  ended_by?: string;
+  reason?: string;
+  quiet_ms?: number;
+  last_line?: string;
+  progress?: string;
+  progress_wall_ms?: number;
+  counts?: Sums;
+  printed_bytes?: number;
+  stdout_is_result?: boolean;
+  log_gone?: boolean;
+  rejected?: boolean;
+  shares_key?: string;
+};
+type Logs = {
+  attempts: AttemptRow[];
+  sums: Sums;
+  generation: number;
+  pieces: { stdout: boolean; text: string; dropped?: number }[];
+  next_stdout: number;
+  next_stderr: number;
+  more: boolean;
+  logs_off: boolean;
 };
 type Step = { time: string; span_ms: number; posted: number; done: number; failed: number; waiting: number; held: number };
 type Counts = {
@@ -102,6 +153,7 @@ type Claim = {
   held_back?: string;
   rule?: string;
   time_limit_ms?: number;
+  running?: AttemptRow;
 };
 type Match = {
   key: string;
@@ -255,6 +307,7 @@ type Cluster = {
 type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
 /** A version, a message or a file. `home` leads to the screen that it belongs to. */
 type Opened = Omit<Entry, "key" | "version" | "bytes"> & { ref: string; note?: string; home: [label: string, href?: string] };
+type NamedProcess = ProcessRow & { name: string };
 type Filter = { status?: string; pattern?: string; text?: string; holder?: string; failure?: string };
 /** What an action is about: one item, or all that a filter matches. `group` is the reason of the filter's failure group. */
 type Target = { match: Match; filter?: undefined } | { match?: undefined; filter: Filter; group?: string };

@@ -21,6 +21,7 @@ import { Now } from "./screens/now.js";
 import { Phases } from "./screens/phases.js";
 import { Questions } from "./screens/questions.js";
 import { Queues } from "./screens/queues.js";
+import { Runs } from "./screens/runs.js";
 import { Transcript } from "./screens/transcript.js";
 import { Workers } from "./screens/workers.js";
 import { countText, usePending } from "./team.js";
@@ -28,32 +29,60 @@ import { useEffect, useLayoutEffect, useRef, useState } from "./third_party/hook
 import { h, render } from "./third_party/preact.js";
 import { empty, focusHeading, html, problem, select } from "./widgets.js";
 
-// A screen with an icon is in the menu, unless it needs a feature that the board or the token lacks.
-const SCREENS = [
-  { title: "Now", view: Now, icon: "M2 10h4l2-6 4 12 2-6h4" },
-  { title: "Board", view: Board, icon: "M2 3h16v11H2zM6 7h8M6 10h5M7 14l-2 4M13 14l2 4" },
-  { title: "Questions", view: Questions, feature: "transcript", icon: "M6.5 7a3.5 3.5 0 1 1 5.2 3c-1.2.7-1.7 1.3-1.7 2.7M10 16.5h.1" },
-  { title: "Inbox", view: Inbox, feature: "transcript", icon: "M3 5h14v10H3zM3 5l7 6 7-6" },
-  { title: "Items", view: Items, icon: "M7 5h10M7 10h10M7 15h10M3 5h.1M3 10h.1M3 15h.1" },
-  { title: "Item", view: Item },
-  { title: "Queues", view: Queues, feature: "lease", icon: "M3 6h8M15 6h2M3 14h2M9 14h8M13 4a2 2 0 1 0 .01 0M7 12a2 2 0 1 0 .01 0" },
-  { title: "Failures", view: Failures, feature: "lease", icon: "M10 3l8 14H2zM10 8v4M10 14.5h.1" },
-  { title: "Workers", view: Workers, feature: "lease", icon: "M10 3a3 3 0 1 0 .01 0M4 17a6 5 0 0 1 12 0" },
+/** @typedef {{title: string, view: () => import("./third_party/preact.js").ComponentChildren, feature?: string, wholeBoard?: boolean}} Screen */
+
+/**
+ * The menu leaves out a screen that needs a feature which the board or the token lacks. A URL names only the screen.
+ * @type {{title: string, icon: string, screens: Screen[]}[]}
+ */
+const GROUPS = [
+  { title: "Now", icon: "M2 10h4l2-6 4 12 2-6h4", screens: [{ title: "Now", view: Now }] },
   {
-    title: "Agents",
-    view: Agents,
-    wholeBoard: true,
-    icon: "M7 4a2.5 2.5 0 1 0 .01 0M2 16a5 4.5 0 0 1 10 0M13 4a2.5 2.5 0 0 1 0 5M14 12a4 4 0 0 1 4 4",
+    title: "Work",
+    icon: "M7 5h10M7 10h10M7 15h10M3 5h.1M3 10h.1M3 15h.1",
+    screens: [
+      { title: "Items", view: Items },
+      { title: "Runs", view: Runs, feature: "lease" },
+      { title: "Queues", view: Queues, feature: "lease" },
+      { title: "Failures", view: Failures, feature: "lease" },
+      { title: "Workers", view: Workers, feature: "lease" },
+    ],
   },
-  { title: "Locks", view: Locks, feature: "lease", wholeBoard: true, icon: "M4 9h12v8H4zM7 9V6a3 3 0 0 1 6 0v3" },
-  { title: "Events", view: Events, icon: "M10 3a7 7 0 1 0 .01 0M10 6v4l3 2" },
-  { title: "Phases", view: Phases, feature: "phase", icon: "M2 8h5v4H2zM13 3h5v4h-5zM13 13h5v4h-5zM7 10h3M13 5h-3v10h3" },
-  { title: "Transcript", view: Transcript, feature: "transcript", icon: "M3 4h14v10H9l-4 3v-3H3z" },
-  { title: "Files", view: Files, feature: "file", icon: "M5 2h6l5 5v11H5zM11 2v5h5" },
-  { title: "Cluster", view: ClusterScreen, icon: "M3 3h14v5H3zM3 12h14v5H3zM6 5.5h.1M6 14.5h.1" },
-  { title: "Access", view: Access, icon: "M6.5 10a3.5 3.5 0 1 0 .01 0M9 11l8-8M14 6l2.5 2.5" },
-  { title: "Connect", view: Connect, icon: "M7 2v4M13 2v4M5 6h10v3a5 5 0 0 1-10 0zM10 14v4" },
-].map((screen) => ({ ...screen, name: screen.title.toLowerCase() }));
+  {
+    title: "Records",
+    icon: "M2 3h16v11H2zM6 7h8M6 10h5M7 14l-2 4M13 14l2 4",
+    screens: [
+      { title: "Board", view: Board },
+      { title: "Phases", view: Phases, feature: "phase" },
+      { title: "Files", view: Files, feature: "file" },
+      { title: "Events", view: Events },
+    ],
+  },
+  {
+    title: "Team",
+    icon: "M7 4a2.5 2.5 0 1 0 .01 0M2 16a5 4.5 0 0 1 10 0M13 4a2.5 2.5 0 0 1 0 5M14 12a4 4 0 0 1 4 4",
+    screens: [
+      { title: "Questions", view: Questions, feature: "transcript" },
+      { title: "Inbox", view: Inbox, feature: "transcript" },
+      { title: "Agents", view: Agents, wholeBoard: true },
+      { title: "Locks", view: Locks, feature: "lease", wholeBoard: true },
+      { title: "Transcript", view: Transcript, feature: "transcript" },
+    ],
+  },
+  {
+    title: "System",
+    icon: "M3 3h14v5H3zM3 12h14v5H3zM6 5.5h.1M6 14.5h.1",
+    screens: [
+      { title: "Cluster", view: ClusterScreen },
+      { title: "Access", view: Access },
+      { title: "Connect", view: Connect },
+    ],
+  },
+];
+const SCREENS = [...GROUPS.flatMap(({ screens }) => screens), { title: "Item", view: Item }];
+
+/** @param {Screen} screen */
+const nameOf = ({ title }) => title.toLowerCase();
 
 /** @param {string} theme */
 function applyTheme(theme) {
@@ -66,25 +95,43 @@ const savedTheme = () => localStorage.getItem("theme") ?? "system";
 /** @param {number} count @param {string} tone */
 const menuCount = (count, tone) => count > 0 && html` <span class="count ${tone}">${countText(count)}</span>`;
 
-/** @param {{screen: string}} props */
-function Sidebar({ screen }) {
-  const { board, cluster, counts, me, scope, asked, unread } = useSession();
+/** Only the group of the current screen is unfolded. @param {{current: string}} props */
+function Menu({ current }) {
+  const { counts, scope, asked, unread } = useSession();
   /** @type {Record<string, unknown>} */
-  const pending = { questions: menuCount(asked, "bad"), inbox: menuCount(unread, "busy") };
+  const pending = {
+    Questions: menuCount(asked, "bad"),
+    Inbox: menuCount(unread, "busy"),
+    Team: menuCount(asked + unread, asked ? "bad" : "busy"),
+  };
   /** @param {string} feature */
   const lacks = (feature) => counts?.without.includes(feature) || (scope && feature !== "lease");
-  const menu = SCREENS.filter(({ icon, feature, wholeBoard }) => icon && !(feature && lacks(feature)) && !(wholeBoard && scope));
+  /** @param {Screen} screen */
+  const link = (screen) =>
+    html`<a href=${href(nameOf(screen))} aria-current=${nameOf(screen) === current && "page"}>${screen.title}${pending[screen.title]}</a>`;
+  return html`<nav aria-label="Screens">${GROUPS.map(({ title, icon, screens }) => {
+    const offered = screens.filter(({ feature, wholeBoard }) => !(feature && lacks(feature)) && !(wholeBoard && scope));
+    const first = offered.find((screen) => pending[screen.title]) ?? offered.at(0);
+    const open = screens.map(nameOf).includes(current);
+    return (
+      first &&
+      html`
+      <a href=${href(nameOf(first))} aria-current=${open}><svg viewBox="0 0 20 20" aria-hidden="true"><path d=${icon} /></svg>${title}${!open && pending[title]}</a>
+      ${open && offered.length > 1 && html`<div>${offered.map(link)}</div>`}`
+    );
+  })}</nav>`;
+}
+
+/** @param {{screen: string}} props */
+function Sidebar({ screen }) {
+  const { board, cluster, me, scope } = useSession();
   const current = screen === "item" ? "items" : screen;
   return html`<header class="sidebar">
     <button class="skip" onClick=${focusHeading}>Skip to the content</button>
     <a class="brand" href=${href("now")}><img src="logo.svg" alt="" />raftboard</a>
     ${select("Board", cluster?.boards.map((row) => row.board) ?? [], board, (name) => location.assign(`#/${name}/${current}`))}
     ${scope && select("Token scope", me?.keys ?? [], scope, (chosen) => location.assign(href(current, { scope: chosen })))}
-    <nav aria-label="Screens">${menu.map(
-      ({ name, title, icon }) => html`
-      <a href=${href(name)} aria-current=${name === current && "page"}><svg viewBox="0 0 20 20" aria-hidden="true"><path d=${icon} /></svg>${title}${pending[name]}</a>`,
-    )}
-    </nav>
+    ${h(Menu, { current })}
     <div class="account">
       ${select("Theme", ["system", "light", "dark"], savedTheme(), applyTheme)}
       <p><b>${me?.principal}</b><small>${me?.roles.join(", ")}</small></p>
@@ -117,7 +164,7 @@ function Dashboard({ onRefused }) {
   /** @type {Loaded<Counts>} */
   const { data: counts, error } = useLive((get) => get("counts"), []);
   const { questions, asked, unread } = usePending(me, counts);
-  const { view, title = "Not found" } = SCREENS.find(({ name }) => name === screen) ?? {};
+  const { view, title = "Not found" } = SCREENS.find((known) => nameOf(known) === screen) ?? {};
   const heading = (screen === "item" && visible(params.key)) || title;
   const shownHeading = useRef(heading);
 

@@ -1,5 +1,6 @@
 // How an item's state is shown.
 import { itemActions } from "./actions/buttons.js";
+import { lastWords, silence } from "./attempts.js";
 import { duration, exactDuration, plural, visible } from "./format.js";
 import { lastLine, previewOf } from "./previews.js";
 import { href } from "./route.js";
@@ -12,11 +13,10 @@ export const statusBadge = ({ claim, stalled }) => claim && badge(stalled ? "sta
 export const holderLink = ({ claim }) =>
   claim?.holder && html`<a href=${href("items", { holder: claim.holder, status: claim.status })}>${claim.holder}</a>`;
 
-/** @param {Match} match */
+/** A lease shows only that the worker lives, so it gets no bar that could pass for the job's progress. @param {Match} match */
 export const leaseLeft = ({ claim, stalled }) =>
   claim?.status === "held" &&
-  html`<span class="lease ${stalled ? "warn" : "busy"}">
-  <progress aria-hidden="true" max=${claim.ttl_ms} value=${claim.expires_in_ms} />${duration(claim.expires_in_ms ?? 0)}</span>`;
+  html`<span class="lease">ends in ${duration(claim.expires_in_ms ?? 0)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
 
 /** A parked item's own reason repeats its attempts, so this prefers the worker's words. @param {Claim} [claim] */
 export function reasonOf(claim) {
@@ -52,7 +52,7 @@ function state(match) {
   const reason = reasonOf(claim) && html`: <bdi>${reasonOf(claim)}</bdi>`;
   switch (claim?.status) {
     case "held":
-      return html`Held by ${holderLink(match)} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && ", not renewed"}. The lease ends in ${duration(claim.expires_in_ms ?? 0)}.`;
+      return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && ", not renewed"}. The lease ends in ${duration(claim.expires_in_ms ?? 0)}.`;
     case "parked":
       return html`${claim.attempts ? `After ${plural(claim.attempts, "attempt")}` : "Not started"}${reason}`;
     case "cancelled":
@@ -73,13 +73,13 @@ function state(match) {
 
 /** @param {Match} match */
 function details(match) {
-  const { status, retried, ended_at, for: assignee } = match.claim ?? {};
+  const { status, retried, ended_at, running, for: assignee } = match.claim ?? {};
   const notes = [
     status === "done" && html`Completed by ${holderLink(match)} ${age(ended_at)}`,
     status !== "done" && assignee && html`Assigned to <bdi>${assignee}</bdi>`,
     retried && html`Retried by ${retried.by}${retried.note && html`: <bdi>${visible(retried.note)}</bdi>`}`,
   ];
-  return html`<span class="clamp">${state(match)}</span>${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;
+  return html`<span class="clamp">${state(match)}</span>${lastWords(running)}${silence(running)}${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;
 }
 
 /** A key may be a hash, so its input stands below it. @param {Match} match */

@@ -2,6 +2,11 @@
 
 export const number = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).format;
 
+const precise = new Intl.NumberFormat("en", { maximumFractionDigits: 2, maximumSignificantDigits: 3, roundingPriority: "morePrecision" });
+
+/** A job's count may be a fraction of a cent. It is raw JSON if JavaScript would spell it otherwise. @param {Sums[string]} value */
+export const amount = (value) => precise.format(Number(JSON.stringify(value)));
+
 /** @param {number} n @param {string} noun */
 export const plural = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 

@@ -10,6 +10,9 @@ export const useSession = () => useContext(SessionContext);
 /** Whether the cluster can cancel, edit and assign items, keep queue rules, lock paths and send messages. @param {Session} session */
 export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
 
+/** Whether the cluster keeps logs, and delivers messages to items. @param {Session} session */
+export const knowsAttempts = ({ cluster }) => !cluster || cluster.level >= 4;
+
 /** Only a node's certificate signs in without a stored credential, and it has a reserved name. @param {Session} session */
 export const isAuthenticated = ({ me }) => Boolean(me?.credential) || me?.principal === "operator";
 

@@ -1,6 +1,7 @@
 // The queues of a board: their counts, their rules and the time that they still need.
 import { duration, number, rateText, visible } from "./format.js";
 import { canSteer, useLive, useSession } from "./live.js";
+import { href } from "./route.js";
 import { age, badge, html, toneOf } from "./widgets.js";
 
 /** @type {Status[]} */
@@ -53,6 +54,16 @@ export const doneText = (counts) => `${number(counts.done ?? 0)} of ${number(ite
 export const progress = (counts) => html`<span class="stack">
   ${STATUSES.toReversed().map((s) => Boolean(counts[s]) && html`<i class=${toneOf(s)} title="${counts[s]} ${s}" style=${{ flexGrow: counts[s] }} />`)}
 </span>`;
+
+/** @type {Status[]} */
+const NOTABLE = ["ready", "held", "delayed", "blocked", "parked", "cancelled"];
+
+/** @param {QueueRow} row */
+export const counted = ({ pattern, counts }) =>
+  html`${progress(counts)}<small>${doneText(counts)}${NOTABLE.map(
+    (status) =>
+      Boolean(counts[status]) && html` · <a href=${href("items", { pattern, status })}>${number(counts[status] ?? 0)}\u00a0${status}</a>`,
+  )}</small>`;
 
 /** @type {Record<string, string>} */
 const NO_FORECAST = { empty: "nothing left", no_progress: "no progress" };

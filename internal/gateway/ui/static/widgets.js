@@ -14,7 +14,7 @@ const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader valid",
   busy: "held working open claim reclaim in_progress phase_lock lock unread",
   warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged",
-  bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question",
+  bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question backs_off",
   pending: "blocked",
   withdrawn: "cancelled cancel revoked",
 });

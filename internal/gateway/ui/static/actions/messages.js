@@ -2,7 +2,7 @@
 import { post } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { visible } from "../format.js";
-import { canSteer, useSession } from "../live.js";
+import { canSteer, knowsAttempts, useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { html, valueBlock } from "../widgets.js";
 import { mistake, textField } from "./fields.js";
@@ -35,6 +35,7 @@ const messageQuestion = (session, name) => ({
   correctable: true,
   body: html`${textField("To, with commas between names", "to", "scout, analyst", name)}
     ${messageField("Message", Boolean(name))}
+    ${knowsAttempts(session) && html`<small>An item's key reaches its present and later attempts, and “all” reaches everybody.</small>`}
     <small>Messages are not private: they are part of the transcript.</small>`,
   run: async (form) => {
     const to = String(form.get("to")).match(/[^\s,]+/g) ?? [];
@@ -78,6 +79,15 @@ function MessageAction(props) {
 /** Without a name, the user types the recipients. */
 export const messageAction = (name = "") =>
   h(MessageAction, { label: name ? "Message" : "Send a message", subject: name, question: (session) => messageQuestion(session, name) });
+
+/** @param {{claim: Claim}} props */
+function ItemMessageAction({ claim }) {
+  const session = useSession();
+  return knowsAttempts(session) && !session.scope && !["done", "cancelled"].includes(claim.status) && messageAction(claim.key);
+}
+
+/** @param {Claim} claim */
+export const itemMessageAction = (claim) => h(ItemMessageAction, { claim });
 
 /** @param {Letter} letter */
 export const replyAction = (letter) =>

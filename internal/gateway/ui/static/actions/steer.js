@@ -27,6 +27,12 @@ const leftAlone = ({ route }, { forbidden, skipped, held }) =>
 const notice = (heading, lines) =>
   lines.length > 0 && html`<p class="notice warn" role="alert"><b>${heading}</b>${lines.map((line) => html`<span>${line}</span>`)}</p>`;
 
+/** Names the dependents that have used a result which a retry sends back. @param {Steered} counts */
+function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
+  const names = keys.length ? `: ${keys.join(", ")}${outdated > keys.length ? ` and ${number(outdated - keys.length)} more` : ""}` : "";
+  return outdated ? [`${plural(outdated, "dependent")} that used the old result${names}.`] : [];
+}
+
 /** The outcome stays in the dialog if some items were left alone. @param {Steering} steering @param {Target} target @param {Steered} counts */
 function outcome(steering, target, counts) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
@@ -34,7 +40,7 @@ function outcome(steering, target, counts) {
   const changed = counts.changed || counts.dependents;
   const done = counts.done ? ` The result of ${plural(counts.done, "done item")} stays. Use Retry to run the work again.` : "";
   const title = changed ? `${steering.past} ${nameOf(target, counts.changed)}${dependents}${leases}.${done}` : "Nothing was changed.";
-  const rest = leftAlone(steering, counts);
+  const rest = [...leftAlone(steering, counts), ...outdatedItems(counts)];
   return rest.length
     ? { title, verb: steering.verb, body: notice("Left alone:", rest), brief: `${title} Left alone: ${rest.join(" ")}` }
     : title;
@@ -112,9 +118,11 @@ export const retryQuestion = (target, session) =>
       route: "retry",
       verb: "Retry",
       past: "Retried",
-      body: () => html`<p>${RETRY_EFFECTS[target.filter?.status ?? target.match?.claim?.status ?? ""]}</p>
-        ${textField("Note for the next worker", "note")}`,
-      fields: (form) => ({ note: typed(form, "note") }),
+      body: (counts) => html`<p>${RETRY_EFFECTS[target.filter?.status ?? target.match?.claim?.status ?? ""]}</p>
+        ${textField("Note for the next worker", "note")}
+        ${notice("Unless you redo them too, these stay as they are:", outdatedItems(counts))}
+        ${Boolean(counts.outdated) && checkbox("Also redo the dependents, and stop those that are running", "dependents")}`,
+      fields: (form) => ({ note: typed(form, "note"), dependents: form.has("dependents") || undefined }),
     },
     target,
     session,

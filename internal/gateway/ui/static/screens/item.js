@@ -1,10 +1,13 @@
 import { itemActions } from "../actions/buttons.js";
+import { itemMessageAction } from "../actions/messages.js";
+import { place, silence } from "../attempts.js";
 import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claims.js";
 import { Dependencies } from "../dependencies.js";
 import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
-import { duration, exactDuration, number, visible } from "../format.js";
+import { duration, exactDuration, number, shortRef, visible } from "../format.js";
 import { useChanges, useLive, useSession } from "../live.js";
-import { unfolded } from "../previews.js";
+import { useAttempts } from "../log.js";
+import { previewOf } from "../previews.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
 import {
@@ -46,7 +49,7 @@ async function loadState(get, key) {
     match = { key, claim: claims[0] };
   }
   // Readers and attempts have cards of their own.
-  return { why: why.rows.filter((row) => row.what !== "read" && row.what !== "before"), match };
+  return { why: why.rows.filter((row) => !["read", "before", "runs"].includes(row.what)), match };
 }
 
 const NAMES_SHOWN = 5;
@@ -76,13 +79,16 @@ function summary(match) {
         "Ready in": claim?.status === "delayed" && duration(claim.free_in_ms ?? 0),
         "Assigned to": claim?.for,
         Holder: holderLink(match),
+        Host: place(claim?.running?.process),
         "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
-        "Lease left": leaseLeft(match),
+        Job: silence(claim?.running),
+        Progress: visible(claim?.running?.progress),
+        Lease: leaseLeft(match),
         "Time limit": claim?.time_limit_ms && exactDuration(claim.time_limit_ms),
         Generation: claim?.generation,
         Attempts: claim?.attempts,
         Priority: claim?.priority,
-        Version: match.version,
+        Version: !claim && match.version,
         Result: refLink(claim?.result_ref),
         Needs: someItems(claim?.needs),
         After: someItems(claim?.after),
@@ -90,22 +96,52 @@ function summary(match) {
       }),
       claim?.retried && retriedNote(claim.retried),
     ],
-    itemActions(match),
+    [claim && itemMessageAction(claim), itemActions(match)],
   );
 }
 
+/** The previews say which versions are the input and the result. @param {Get} get @param {string} key @param {string} [before] */
+async function loadValues(get, key, before) {
+  /** @type {[{versions: Version[], has_more?: boolean}, Matches]} */
+  const [history, { matches }] = await Promise.all([
+    get(`history/${key}`, { limit: 5, before_version: before }).catch((error) =>
+      error.status === 404 ? { versions: [] } : Promise.reject(error),
+    ),
+    get("search", { pattern: key, previews: true }),
+  ]);
+  return { ...history, item: matches.at(0) };
+}
+
 /** @param {Version} v */
-const version = (v) => html`<article key=${v.version}>
-  <header><b>Version ${v.version}</b><small>${v.author} · ${age(v.time)}</small>
+const refOf = (v) => `${v.key}@${v.version}`;
+
+/** What a version is to its item, if the item knows. @param {Version} v @param {Match} [item] */
+function roleOf(v, item) {
+  const { input, result, claim } = item ?? {};
+  const earlier = claim?.previous ?? [];
+  const editedSince = input?.ref && input.ref === earlier[0]?.input_ref;
+  return Object.entries({
+    Result: [result?.ref],
+    Input: [input?.ref],
+    "Earlier result": [claim?.retried?.result_ref],
+    "Earlier input": earlier.map((a) => a.input_ref),
+    "Partial work": earlier.flatMap((a) => a.partial_refs ?? a.outdated_refs),
+    "Input for a retry": editedSince ? [`${v.key}@${item?.version}`] : [],
+  }).find(([, refs]) => refs.some((ref) => ref && shortRef(ref) === refOf(v)))?.[0];
+}
+
+/** A result may lie under another key, and an input on another page. @param {string} role @param {Version[]} shown @param {Preview} [preview] */
+const elsewhere = (role, shown, preview) =>
+  preview &&
+  !shown.some((v) => refOf(v) === preview.ref) &&
+  html`<article><header><b>${role}</b><a class="key" href=${preview.ref && href("board", { ref: preview.ref })}>${preview.ref}</a></header>
+    <span class="clamp tall">${previewOf(preview)}</span></article>`;
+
+/** @param {Version} v @param {string} [role] */
+const version = (v, role) => html`<article key=${v.version}>
+  <header><b>${role ?? `Version ${v.version}`}</b><small>${role && `@${v.version} · `}${v.author} · ${age(v.time)}</small>
     ${!v.deleted && html`<small><a href=${href("board", { ref: `${v.key}@${v.version}` })}>Trace</a></small>`}</header>
   ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : valueBlock(v.value)}${v.cites && facts({ Cites: refLinks(v.cites) })}
-</article>`;
-
-/** @param {Attempt} a */
-const attempt = (a) => html`<article>
-  <header>${badge(a.ended_by)}<b>${a.owner}</b><small>generation ${a.generation} · ${age(a.ended_at)}</small></header>
-  ${a.reason && valueBlock(unfolded(a.reason))}${refLinks(a.partial_refs ?? a.outdated_refs)}
-  ${a.input_ref && html`<p>This attempt had the input ${refLink(a.input_ref)}, which was edited since.</p>`}
 </article>`;
 
 /** @param {import("../feed.js").Tail} tail @param {string} key */
@@ -151,15 +187,8 @@ export function Item() {
   } = useSession();
   const filter = { pattern: key, kind: KINDS[""] };
   const state = useLive((get) => loadState(get, key), [key]);
-  /** @type {Loaded<{versions: Version[], has_more?: boolean}>} */
-  const history = useLive(
-    (get) =>
-      get(`history/${key}`, { limit: 5, before_version: before }).catch((error) =>
-        error.status === 404 ? { versions: [] } : Promise.reject(error),
-      ),
-    [key, before],
-    { on: useChanges(filter) },
-  );
+  const { log, attempts } = useAttempts(state.data?.match?.claim);
+  const values = useLive((get) => loadValues(get, key, before), [key, before], { on: useChanges(filter) });
   /** @type {Loaded<import("../feed.js").Tail>} */
   const tail = useLive(async (get, previous) => withErrors(get, await readTail(get, filter, counts?.rev ?? 0, previous)), [key], {
     on: counts?.rev,
@@ -168,20 +197,23 @@ export function Item() {
     state,
     ({ why, match }) => html`
     ${match && summary(match)}
+    ${log}
     ${match?.claim && h(Dependencies, { key, name: key })}
     <div class="columns">
       <div>
         ${card(
-          "Value",
-          show(history, ({ versions, has_more }) => [
-            versions.length ? versions.map(version) : empty("This key has no value."),
+          match?.claim ? "Input and result" : "Value",
+          show(values, ({ versions, has_more, item }) => [
+            elsewhere("Result", versions, item?.result),
+            versions.length ? versions.map((v) => version(v, roleOf(v, item))) : empty("This key has no value."),
+            elsewhere("Input", versions, item?.input),
             pager("before", before, has_more && versions.at(-1)?.version),
           ]),
         )}
         ${card("Why", whyList(why))}
-        ${match?.claim?.previous && card("Earlier attempts", match.claim.previous.map(attempt))}
       </div>
       <div>
+        ${attempts}
         ${card(
           "Timeline",
           show(tail, (found) => timeline(found, key)),

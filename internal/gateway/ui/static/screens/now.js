@@ -1,16 +1,19 @@
 import { bulkRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
+import { lastWords, place, silence } from "../attempts.js";
 import { holderLink, ITEM_COLUMNS, keyAndInput, leaseLeft } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, number, plural } from "../format.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
 import { Plots } from "../plots.js";
+import { processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
 import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
 import { href } from "../route.js";
 import { countText } from "../team.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, empty, html, itemsLink, show, table, tile, toneOf } from "../widgets.js";
+import { CurrentRuns } from "./runs.js";
 
 const NEEDS_SHOWN = 5;
 const HELD_SHOWN = 100;
@@ -31,28 +34,40 @@ async function loadItems(get, { counts, scope }) {
   return { stalled, parked, held };
 }
 
+/** The shortest window spares the node a walk through its events. @param {Get} get @param {string} [pattern] */
+async function loadBackingOff(get, pattern) {
+  /** @type {{workers: WorkerRow[]}} */
+  const { workers } = await get("workers", { pattern, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({ workers: [] }));
+  return processesOf(workers).filter((row) => row.backing_off);
+}
+
 /** @param {string} status @param {Matches} found */
 const linkToAll = (status, found) =>
   found.total > found.matches.length &&
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches}} items @param {Conflict[]} conflicts @param {Session} session */
-function needsYou({ stalled, parked }, conflicts, { cluster, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Session} session */
+function needsYou({ stalled, parked }, conflicts, backingOff, { cluster, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
-  const count = asked + stalled.total + parked.total + conflicts.length + notes.length;
+  const count = asked + stalled.total + parked.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
   const body = html`<div class="needs">
     ${show(questions, (page) => [
       h(QuestionList, { page }),
       page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(asked)} questions</a></footer>`,
     ])}
-    ${count === 0 && questions.data && empty("Nothing is stalled, parked or in conflict.")}
+    ${count === 0 && questions.data && backingOff.data && empty("Nothing is stalled, parked or in conflict.")}
     ${table(notes, (note) => note, [
       ["Status", () => badge("warning"), "status"],
       ["Where", () => html`<a class="key" href=${href("cluster")}>cluster</a>`, "name"],
       ["Details", (note) => note, "text"],
+    ])}
+    ${show(backingOff, (rows) => [
+      processTable(rows.slice(0, NEEDS_SHOWN)),
+      rows.length > NEEDS_SHOWN &&
+        html`<footer><a href=${href("workers")}>Show all ${number(rows.length)} workers that back off</a></footer>`,
     ])}
     ${groups.map(([status, found]) => [table(found.matches, (m) => m.key, ITEM_COLUMNS), linkToAll(status, found)])}
     ${conflictTable(conflicts.slice(0, NEEDS_SHOWN))}
@@ -75,17 +90,18 @@ const heldItems = (held) =>
         held.matches,
         (m) => m.key,
         [
-          ["Item", keyAndInput, "item"],
-          ["Holder", holderLink],
+          ["Item", keyAndInput, "queue"],
+          ["Holder", (m) => html`${holderLink(m)}<div>${place(m.claim?.running?.process)}</div>`],
           [
             "Held for",
             ({ claim }) => [
               age(claim?.acquired_at, ""),
               claim?.time_limit_ms && html` <small>of ${exactDuration(claim.time_limit_ms)}</small>`,
+              claim && claim.attempts > 1 && html`<small class="below">attempt ${claim.attempts}</small>`,
             ],
           ],
-          ["Lease left", leaseLeft],
-          ["Attempt", (m) => m.claim?.attempts, "number"],
+          ["Progress and last line", ({ claim }) => [lastWords(claim?.running), silence(claim?.running)], "name reach"],
+          ["Lease", leaseLeft],
           ["Action", itemActions, "action"],
         ],
         html`Nobody holds an item. <a href=${href("connect")}>Connect a worker.</a>`,
@@ -175,12 +191,15 @@ export function Now() {
   const on = useChanges({ pattern: scope, kind: ["phase_escalate", "phase_resolve", "execution_begin"] });
   /** @type {Loaded<Conflict[]>} */
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
+  const hasQueue = !counts?.without.includes("lease");
+  const backingOff = useLive(async (get) => (hasQueue ? loadBackingOff(get, scope) : []), [hasQueue, scope], { everyMs: 3000 });
   const loadedQueues = useQueues();
   const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];
   return html`
     ${pausedQueues(rows)}
-    <div class="tiles">${!counts?.without.includes("lease") && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>
-    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, session)))}
+    <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>
+    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, backingOff, session)))}
     ${counts && show(loadedQueues, () => queues(rows, counts))}
+    ${hasQueue && h(CurrentRuns, {})}
     ${items.data && heldItems(items.data.held)}`;
 }

@@ -1,7 +1,7 @@
 import { addRuleAction, ruleActions } from "../actions/rules.js";
-import { number, pace } from "../format.js";
+import { pace } from "../format.js";
 import { canSteer, useSession } from "../live.js";
-import { doneText, lastChange, progress, ruleBadges, timeLeft, useQueues } from "../queues.js";
+import { counted, lastChange, ruleBadges, timeLeft, useQueues } from "../queues.js";
 import { href } from "../route.js";
 import { card, html, itemsLink, show, table } from "../widgets.js";
 
@@ -11,16 +11,6 @@ function state({ pattern, rule, forecast }) {
   return html`${rule ? [ruleBadges(rule), lastChange(rule)] : html`<span class="clamp">No rule of its own</span>`}
     ${other && html`<small>${other} ${forecast.unknown ? "is paused" : "limits its rate"}</small>`}`;
 }
-
-/** @type {Status[]} */
-const NOTABLE = ["held", "parked", "cancelled"];
-
-/** @param {QueueRow} row */
-const counted = ({ pattern, counts }) =>
-  html`${progress(counts)}<small>${doneText(counts)}${NOTABLE.map(
-    (status) =>
-      Boolean(counts[status]) && html` · <a href=${href("items", { pattern, status })}>${number(counts[status] ?? 0)}\u00a0${status}</a>`,
-  )}</small>`;
 
 /** @type {Column<QueueRow>[]} */
 const COLUMNS = [

@@ -1,12 +1,14 @@
 import { duration, number, pace, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { lastLine } from "../previews.js";
+import { processesOf, processTable } from "../processes.js";
 import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
 import { age, badge, card, empty, filters, html, refLink, show, table, tabs } from "../widgets.js";
 
 /** @type {Record<string, number>} */
 const WINDOWS_MS = { "1 minute": 60000, "": 600000, "1 hour": 3600000 };
+const PROCESSES_SHOWN = 200;
 const SILENT_AFTER_MS = 10000;
 
 /** @param {WorkerRow} worker */
@@ -19,7 +21,8 @@ const lastError = ({ last_error: error }) =>
   html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${lastLine(error.truncated ? `…${error.text}` : error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}</small>`;
 
 /** Between two items a worker holds nothing for a moment. @param {WorkerRow} worker @param {string} [now] */
-function stateOf({ held, waiting, last_seen = "" }, now = "") {
+function stateOf({ held, waiting, last_seen = "", processes }, now = "") {
+  if (processes?.every((row) => row.backing_off)) return "backs off";
   if (!held && waiting) return "waiting";
   return held || Date.parse(now) - Date.parse(last_seen) < SILENT_AFTER_MS ? "working" : "silent";
 }
@@ -34,6 +37,13 @@ const columns = (pattern, now) => [
   ["Failed", failed, "number"],
   ["Last error", lastError, "text"],
 ];
+
+/** @param {WorkerRow[]} workers */
+function processCard(workers) {
+  const all = processesOf(workers);
+  const rest = all.length > PROCESSES_SHOWN && empty(`These are the first ${PROCESSES_SHOWN}. Narrow the pattern to see the others.`);
+  return all.length > 0 && card("Processes", [processTable(all.slice(0, PROCESSES_SHOWN)), rest]);
+}
 
 export function Workers() {
   const { params, scope } = useSession();
@@ -61,5 +71,6 @@ export function Workers() {
         ],
         from && time && html`<small>Done and failed in the last ${duration(Date.parse(time) - Date.parse(from))}</small>`,
       ),
-    )}`;
+    )}
+    ${processCard(loaded.data?.workers ?? [])}`;
 }

@@ -1,0 +1,42 @@
+// What a job has told about itself: where it runs, how far it is, and what it printed last.
+import { amount, duration, number, visible } from "./format.js";
+import { useSession } from "./live.js";
+import { h } from "./third_party/preact.js";
+import { html } from "./widgets.js";
+
+const QUIET_AFTER_MS = 60000;
+const SUMS_SHOWN = 16;
+
+/** @param {Process} [process] */
+export const place = (process) =>
+  process &&
+  html`<b>${process.host || "an unnamed host"}</b> <small>process\u00a0${process.pid}${process.slot !== undefined && `, slot\u00a0${process.slot}`}</small>`;
+
+/** @param {Sums} [sums] */
+export function sumsList(sums) {
+  const all = Object.entries(sums ?? {});
+  return (
+    all.length > 0 &&
+    html`<span class="sums">${all.slice(0, SUMS_SHOWN).map(([name, value]) => html`<span><small>${name}</small> ${amount(value)}</span>`)}
+      ${all.length > SUMS_SHOWN && html`<small>and ${number(all.length - SUMS_SHOWN)} more</small>`}</span>`
+  );
+}
+
+/** Many healthy jobs never print, so only one that has fallen silent gets a warning. @param {{running: AttemptRow}} props */
+function Silence({ running: { quiet_ms = Infinity, progress_wall_ms = -Infinity } }) {
+  const ms = Math.min(quiet_ms, Date.parse(useSession().counts?.time ?? "") - progress_wall_ms);
+  if (!Number.isFinite(ms)) return html`<small>nothing reported</small>`;
+  return ms < QUIET_AFTER_MS
+    ? html`<small>active ${duration(ms)} ago</small>`
+    : html`<span class="badge warn">quiet for ${duration(ms)}</span>`;
+}
+
+/** The time since a job last printed or reported progress. @param {AttemptRow} [running] */
+export const silence = (running) => running && h(Silence, { running });
+
+/** @param {AttemptRow} [running] */
+export const lastWords = (running) =>
+  running && [
+    running.progress && html`<span class="clamp line"><bdi>${visible(running.progress)}</bdi></span>`,
+    running.last_line && html`<code class="clamp">${visible(running.last_line)}</code>`,
+  ];

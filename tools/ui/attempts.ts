@@ -1,0 +1,153 @@
+// Logs, runs and broken machines, with the command line's worker.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import type { Page } from "playwright-core";
+import { newBoard, numbered } from "./boards.ts";
+import { binary, createToken, nodes, operator } from "./harness.ts";
+import { audit, button, confirm, follow, go, open, PHONE, see } from "./user.ts";
+
+const MARKUP = "<img src=x onerror=alert(1)>";
+
+const card = (page: Page, name: string) => page.locator(".card", { has: page.getByRole("heading", { name, exact: true }) });
+
+/** Runs a script for each item, and returns a function that stops the worker. */
+async function work(board: string, name: string, script: string, ...flags: string[]) {
+  const line = `work claims/** -b ${board} --endpoints ${nodes.map((node) => node.grpc)} --cacert ${process.cwd()}/ca.crt`;
+  const env = { ...process.env, RAFTBOARD_TOKEN: await createToken(name, "--role worker") };
+  const worker = spawn(binary, [...line.split(" "), ...flags, "--", "sh", "-c", script], { env, stdio: "ignore" });
+  process.on("exit", () => worker.kill());
+  worker.unref();
+  return async () => worker.kill() && (await once(worker, "exit"));
+}
+
+// A job counts as quiet after a minute, which passes beside the other tests.
+const hung = await newBoard("hung");
+await hung.post(["monday/train", "monday/upload", "tuesday/train"]);
+await hung.post(
+  numbered("idle", 30).map((run) => `${run}/a`),
+  { for: "nobody" },
+);
+await hung.finish("tuesday/train", "scout", "complete", {});
+const stopHung = await work(
+  "hung",
+  "gpu",
+  `"$UI_BINARY" progress "epoch 3 of 9" --count tokens=1200 --count usd=0.0042; echo "waiting for ${MARKUP}" >&2; sleep 900`,
+);
+
+export function attemptTests() {
+  test("attempts: a log follows its job and the next attempt, stays text, and is bounded", async (t) => {
+    const board = await newBoard("logs");
+    await board.post(["a"]);
+    writeFileSync("printed", `\x1b[31m${MARKUP}\x1b[0m\n`);
+    t.after(await work("logs", "printer", "tail -c +1 -f printed >&2"));
+    const page = await open(t, "logs/item?key=claims/a");
+    const log = page.getByRole("log");
+    const print = (filler: string, line: string) => {
+      appendFileSync("printed", `${filler}${line}\n`);
+      return see(log, line);
+    };
+    await see(log, MARKUP);
+    await print("", "second");
+    assert.equal(await log.textContent(), `${MARKUP}\nsecond\n`);
+    const flood = `${"x".repeat(199)}\n`.repeat(300);
+    await print(flood, "flooded");
+    await see(log, /The board lacks .* of standard error/);
+    assert.ok(await log.evaluate((box) => box.scrollHeight - box.scrollTop - box.clientHeight < 8));
+    await log.evaluate((box) => box.scrollTo(0, 0));
+    await print("", "unseen");
+    assert.equal(await log.evaluate((box) => box.scrollTop), 0);
+    for (let i = 0; (await log.textContent())?.includes("second"); i++) {
+      assert.ok(i < 40, "the page keeps all of the log");
+      await print(flood, `flood ${i}.`);
+    }
+    await see(page, "The page keeps only the end");
+    await print("", "last words");
+
+    await board.call("items/cancel", { key: "claims/a" });
+    await board.call("items/edit", { key: "claims/a", for: "successor" });
+    await board.call("items/retry", { key: "claims/a", status: "cancelled" });
+    t.after(await work("logs", "successor", "echo afresh >&2; echo 42"));
+    await see(log, "afresh");
+    assert.doesNotMatch(await log.innerText(), /last words/);
+    await see(page.locator("article", { hasText: /^Result/ }), /^42$/);
+    await see(page.locator("article", { hasText: /^Input/ }), /"task"/);
+    await audit(page, "attempts");
+    await card(page, "Attempts").getByRole("link").last().click();
+    await see(log, "last words");
+    await follow(page, "Follow the newest attempt");
+    await see(log, "afresh");
+  });
+
+  test("attempts: a worker that backs off needs you until it has recovered", async (t) => {
+    const board = await newBoard("broken");
+    await board.post(numbered("job", 12));
+    const script = `test -e credit && exec "$UI_BINARY" complete; echo "no credit ${MARKUP}" >&2; exit 1`;
+    t.after(await work("broken", "agent", script, "--require-finish"));
+    const page = await open(t, "broken/now");
+    const row = page.getByRole("row", { name: /backs off.*process/ });
+    await see(row, `no credit ${MARKUP}`);
+    await see(row, (await board.call("workers")).workers[0].processes[0].process.host);
+    await audit(page, "backs-off");
+    await go(page, "broken/workers");
+    await see(row, "agent takes claims/**");
+    await audit(page, "processes");
+    await go(page, "broken/now");
+    writeFileSync("credit", "");
+    await see(page, "12 of 12 done");
+    await row.waitFor({ state: "detached" });
+  });
+
+  test("attempts: a retry names the dependents with the old result, and a person writes to an item", async (t) => {
+    const board = await newBoard("redo");
+    for (const [name, redo] of [
+      ["kept", false],
+      ["redone", true],
+    ] as const) {
+      await board.post([name]);
+      await board.post([`${name}-report`], { needs: [`claims/${name}`] });
+      for (const item of [name, `${name}-report`]) await board.finish(item, "scout", "complete", { result: 1 });
+      const page = await open(t, `redo/item?key=claims/${name}`);
+      await button(page, `Retry claims/${name}`).click();
+      await see(page.getByRole("dialog"), `1 dependent that used the old result: claims/${name}-report.`);
+      await page.getByLabel("Also redo").setChecked(redo);
+      await audit(page, "retry-dependents");
+      await confirm(page, redo ? "and 1 dependent." : "Left alone:");
+      assert.equal(await board.status(`${name}-report`), redo ? "blocked" : "done");
+    }
+    const page = await open(t, "redo/item?key=claims/kept");
+    await see(page, /^Earlier result$/);
+    await button(page, "Message claims/kept").click();
+    await page.fill("dialog [name=text]", "Use the new prices.");
+    await confirm(page, "Sent the message to claims/kept.");
+    await board.claim("kept", "later");
+    assert.partialDeepStrictEqual((await board.call("inbox", undefined, "later")).messages, [
+      { text: "Use the new prices.", person: true },
+    ]);
+  });
+
+  test("attempts: a hung job looks hung, and each run has a row", async (t) => {
+    t.after(stopHung);
+    for (const [look, options] of [
+      ["desktop", {}],
+      ["phone", PHONE],
+    ] as const) {
+      const page = await open(t, "hung/now", operator, options);
+      for (const text of ["quiet for", "epoch 3 of 9", `waiting for ${MARKUP}`, /slot\s0/]) await see(card(page, "Held"), text);
+      await see(card(page, "Runs"), "claims/monday/**");
+      await audit(page, `hung-${look}`);
+      await follow(page, "claims/monday/train");
+      await see(page.getByRole("log"), "waiting for");
+      await audit(page, `hung-item-${look}`);
+      await follow(page, "Runs");
+      await follow(page, "Next page");
+      for (const text of ["0 of 2 done", "tokens 1,200", "usd 0.0042", "no progress"])
+        await see(page.getByRole("row", { name: /monday/ }), text);
+      await see(page.getByRole("row", { name: /tuesday/ }), "1 of 1 done");
+      await audit(page, `runs-${look}`);
+      if (look === "phone") assert.ok(await page.locator(".sidebar").evaluate((menu) => menu.clientHeight < 0.15 * innerHeight));
+    }
+  });
+}
