@@ -3,6 +3,7 @@ package insight
 import (
 	"fmt"
 	"math"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -97,7 +98,7 @@ func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 	default:
 		return
 	}
-	if p.settled = enough && !isRecent; p.settled || !p.pattern.Match(ev.Key) {
+	if p.settled = enough && !isRecent; p.settled || !strings.HasPrefix(ev.Key, p.prefix) || !p.pattern.Match(ev.Key) {
 		return
 	}
 	p.movedMs = max(p.movedMs, ev.WallMs)
