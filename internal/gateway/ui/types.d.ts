@@ -243,6 +243,7 @@ type Message = Mark & {
 type Letter = Mark & {
   message: number;
   from: string;
+  from_item?: string;
   text: string;
   reply_to?: number;
   person?: boolean;

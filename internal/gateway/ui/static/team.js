@@ -68,6 +68,7 @@ export const letterParts = (letter, badges, text = letter.text) => html`
   <span class="avatar" aria-hidden="true">${letter.from[0]}</span>
   <header>
     <b>${visible(letter.from)}</b><small>#${letter.message} · ${age(letter.at)}</small>
+    ${letter.from_item && html`<small>while on ${itemsLink(letter.from_item)}</small>`}
     ${badges}${letter.person && badge("person")}${letter.superseded_by && badge("superseded")}${letter.archived_by && badge("archived")}
     ${letter.reply_to && html`<a href=${href("transcript", { desk: letter.desk, thread: letter.reply_to })}>in reply to #${letter.reply_to}</a>`}
   </header>
