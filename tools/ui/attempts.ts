@@ -13,14 +13,14 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 
 const card = (page: Page, name: string) => page.locator(".card", { has: page.getByRole("heading", { name, exact: true }) });
 
-/** Runs a script for each item, and returns a function that stops the worker. */
+/** Runs a script for each item, and returns a function that kills the worker, since SIGTERM would wait for a hung job. */
 async function work(board: string, name: string, script: string, ...flags: string[]) {
   const line = `work claims/** -b ${board} --endpoints ${nodes.map((node) => node.grpc)} --cacert ${process.cwd()}/ca.crt`;
   const env = { ...process.env, RAFTBOARD_TOKEN: await createToken(name, "--role worker") };
   const worker = spawn(binary, [...line.split(" "), ...flags, "--", "sh", "-c", script], { env, stdio: "ignore" });
-  process.on("exit", () => worker.kill());
+  process.on("exit", () => worker.kill("SIGKILL"));
   worker.unref();
-  return async () => worker.kill() && (await once(worker, "exit"));
+  return async () => worker.kill("SIGKILL") && (await once(worker, "exit"));
 }
 
 // A job counts as quiet after a minute, which passes beside the other tests.
@@ -136,6 +136,7 @@ export function attemptTests() {
     ] as const) {
       const page = await open(t, "hung/now", operator, options);
       for (const text of ["quiet for", "epoch 3 of 9", `waiting for ${MARKUP}`, /slot\s0/]) await see(card(page, "Held"), text);
+      await see(card(page, "Needs you"), "quiet for");
       await see(card(page, "Runs"), "claims/monday/**");
       await audit(page, `hung-${look}`);
       await follow(page, "claims/monday/train");

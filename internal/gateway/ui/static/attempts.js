@@ -22,9 +22,19 @@ export function sumsList(sums) {
   );
 }
 
-/** Many healthy jobs never print, so only one that has fallen silent gets a warning. @param {{running: AttemptRow}} props */
-function Silence({ running: { quiet_ms = Infinity, progress_wall_ms = -Infinity } }) {
-  const ms = Math.min(quiet_ms, Date.parse(useSession().counts?.time ?? "") - progress_wall_ms);
+/** @param {AttemptRow} running @param {Counts} [counts] */
+const silentMs = ({ quiet_ms = Infinity, progress_wall_ms = -Infinity }, counts) =>
+  Math.min(quiet_ms, Date.parse(counts?.time ?? "") - progress_wall_ms);
+
+/** Many healthy jobs never print, so only one that has fallen silent counts. @param {AttemptRow} [running] @param {Counts} [counts] */
+export function isQuiet(running, counts) {
+  const ms = running ? silentMs(running, counts) : 0;
+  return Number.isFinite(ms) && ms >= QUIET_AFTER_MS;
+}
+
+/** @param {{running: AttemptRow}} props */
+function Silence({ running }) {
+  const ms = silentMs(running, useSession().counts);
   if (!Number.isFinite(ms)) return html`<small>nothing reported</small>`;
   return ms < QUIET_AFTER_MS
     ? html`<small>active ${duration(ms)} ago</small>`

@@ -16,7 +16,7 @@ export const holderLink = ({ claim }) =>
 /** A lease shows only that the worker lives, so it gets no bar that could pass for the job's progress. @param {Match} match */
 export const leaseLeft = ({ claim, stalled }) =>
   claim?.status === "held" &&
-  html`<span class="lease">ends in ${duration(claim.expires_in_ms ?? 0)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
+  html`<span class="lease">valid for ${duration(claim.expires_in_ms ?? 0)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
 
 /** A parked item's own reason repeats its attempts, so this prefers the worker's words. @param {Claim} [claim] */
 export function reasonOf(claim) {
@@ -52,7 +52,7 @@ function state(match) {
   const reason = reasonOf(claim) && html`: <bdi>${reasonOf(claim)}</bdi>`;
   switch (claim?.status) {
     case "held":
-      return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && ", not renewed"}. The lease ends in ${duration(claim.expires_in_ms ?? 0)}.`;
+      return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && `, not renewed. The lease ends in ${duration(claim.expires_in_ms ?? 0)}`}.`;
     case "parked":
       return html`${claim.attempts ? `After ${plural(claim.attempts, "attempt")}` : "Not started"}${reason}`;
     case "cancelled":

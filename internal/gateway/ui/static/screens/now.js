@@ -1,7 +1,7 @@
 import { bulkRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
-import { lastWords, place, silence } from "../attempts.js";
-import { holderLink, ITEM_COLUMNS, keyAndInput, leaseLeft } from "../claims.js";
+import { isQuiet, lastWords, place, silence } from "../attempts.js";
+import { holderLink, ITEM_COLUMNS, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, number, plural } from "../format.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
@@ -47,12 +47,13 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Session} session */
-function needsYou({ stalled, parked }, conflicts, backingOff, { cluster, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches, held: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Session} session */
+function needsYou({ stalled, parked, held }, conflicts, backingOff, { cluster, counts, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
-  const count = asked + stalled.total + parked.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
+  const quiet = held.matches.filter((m) => !m.stalled && isQuiet(m.claim?.running, counts));
+  const count = asked + quiet.length + stalled.total + parked.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
   const body = html`<div class="needs">
     ${show(questions, (page) => [
       h(QuestionList, { page }),
@@ -70,6 +71,8 @@ function needsYou({ stalled, parked }, conflicts, backingOff, { cluster, scope, 
         html`<footer><a href=${href("workers")}>Show all ${number(rows.length)} workers that back off</a></footer>`,
     ])}
     ${groups.map(([status, found]) => [table(found.matches, (m) => m.key, ITEM_COLUMNS), linkToAll(status, found)])}
+    ${table(quiet.slice(0, NEEDS_SHOWN), (m) => m.key, ITEM_COLUMNS)}
+    ${quiet.length > NEEDS_SHOWN && empty(`Held, below, has ${plural(quiet.length - NEEDS_SHOWN, "more quiet job")}.`)}
     ${conflictTable(conflicts.slice(0, NEEDS_SHOWN))}
     ${conflicts.length > NEEDS_SHOWN && html`<footer><a href=${href("phases")}>Show all ${number(conflicts.length)} conflicts</a></footer>`}
   </div>`;
@@ -90,8 +93,8 @@ const heldItems = (held) =>
         held.matches,
         (m) => m.key,
         [
-          ["Item", keyAndInput, "queue"],
-          ["Holder", (m) => html`${holderLink(m)}<div>${place(m.claim?.running?.process)}</div>`],
+          ["Item", keyAndInput, "name"],
+          ["Holder", (m) => html`${holderLink(m)} ${m.stalled && badge("stalled")}<div>${place(m.claim?.running?.process)}</div>`],
           [
             "Held for",
             ({ claim }) => [
@@ -101,7 +104,6 @@ const heldItems = (held) =>
             ],
           ],
           ["Progress and last line", ({ claim }) => [lastWords(claim?.running), silence(claim?.running)], "name reach"],
-          ["Lease", leaseLeft],
           ["Action", itemActions, "action"],
         ],
         html`Nobody holds an item. <a href=${href("connect")}>Connect a worker.</a>`,
