@@ -72,6 +72,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	principal, _, _ := strings.Cut(b.Client.As, ":") // roles may follow the name
 	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Listener: &toolset.Listener{}, Dir: ".", Principal: principal, Caller: lease.Caller{
 		Client: c, Board: cmp.Or(b.Board, "default"), Agent: cmp.Or(b.Agent, "mcp-"+strings.ToLower(rand.Text())), TTL: loopTTL}}
+	s.agent.Process = client.ThisProcess()
 	if b.Agent == "" {
 		s.agent.Depths = &toolset.Depths{}
 	}

@@ -43,7 +43,8 @@ func (c endingsCursor) String() string {
 	return text
 }
 
-var cursorForm = regexp.MustCompile(`^(\w*)-(\d{1,19})(?:\.(\d{1,9})|:(\S+))?$`) // constant
+// cursorForm is a constant: what endingsCursor.String writes.
+var cursorForm = regexp.MustCompile(`^(\w*)-(\d{1,19})(?:\.(\d{1,9})|:(\S+))?$`)
 
 // parseCursor reads the argument since, for a board that is at rev.
 func parseCursor(text, incarnation string, rev uint64) (endingsCursor, error) {

@@ -2,6 +2,7 @@ package mcp_test
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -25,5 +26,14 @@ func TestEachNodeGoesOnWhereAnotherLeftALead(t *testing.T) {
 			}
 			since = regexp.MustCompile(`and since ([\w-]+)`).FindStringSubmatch(text)[1]
 		}
+	})
+}
+
+func TestALeadSeesTheProcessAndProgressOfABridge(t *testing.T) {
+	t.Parallel()
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		h, _ := startBridge(t, c, "")
+		h.call("bb_finish", args{"lease": h.call("bb_claim", args{"key": "claims/a"}, granted), "action": "progress", "content": "half"}, "noted")
+		wantText(t, post(t.Context(), c, c.URL(0)+"/mcp", "", "bb_claims", `{}`), fmt.Sprintf(`\(pid %d\).*progress: half`, os.Getpid()))
 	})
 }
