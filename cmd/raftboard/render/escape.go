@@ -1,7 +1,6 @@
 package render
 
 import (
-	"encoding/hex"
 	"fmt"
 	"io"
 	"slices"
@@ -27,13 +26,21 @@ func risky(r rune) bool {
 // Safe escapes what a terminal could act on, visibly and, inside JSON strings, without loss.
 func Safe(s string) string { return string(appendSafe(make([]byte, 0, len(s)), []byte(s), nil)) }
 
+// AppendSafe is Safe for a caller that reuses its buffer.
+func AppendSafe(dst, src []byte) []byte { return appendSafe(dst, src, nil) }
+
 // appendSafe escapes src; runes of keep pass.
 func appendSafe(dst, src []byte, keep []rune) []byte {
+	const hex = "0123456789abcdef"
 	for len(src) > 0 {
+		if c := src[0]; c >= ' ' && c <= '~' {
+			dst, src = append(dst, c), src[1:]
+			continue
+		}
 		r, size := utf8.DecodeRune(src)
 		switch {
 		case r == utf8.RuneError && size <= 1:
-			dst = hex.AppendEncode(append(dst, `\x`...), src[:1])
+			dst = append(dst, '\\', 'x', hex[src[0]>>4], hex[src[0]&15])
 			size = 1
 		case slices.Contains(keep, r) || !risky(r):
 			dst = append(dst, src[:size]...)
@@ -41,7 +48,7 @@ func appendSafe(dst, src []byte, keep []rune) []byte {
 			r -= 0x10000
 			dst = fmt.Appendf(dst, `\u%04x\u%04x`, 0xd800+(r>>10), 0xdc00+(r&0x3ff))
 		default:
-			dst = hex.AppendEncode(append(dst, `\u`...), []byte{byte(r >> 8), byte(r)})
+			dst = append(dst, '\\', 'u', hex[r>>12], hex[r>>8&15], hex[r>>4&15], hex[r&15])
 		}
 		src = src[size:]
 	}

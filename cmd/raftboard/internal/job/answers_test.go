@@ -13,7 +13,7 @@ import (
 // readAnswers reads an output for the items a and b in pieces, and words what becomes of each.
 func readAnswers(t *testing.T, stdout string, ended error) (a, b, logged string) {
 	t.Helper()
-	reader := newAnswers([]string{"a", "b"}, Log{Show: func(line string) { logged += line + "\n" }})
+	reader := newAnswers([]string{"a", "b"}, Log{Show: func(lines []byte) { logged += string(lines) }})
 	for piece := range slices.Chunk([]byte(stdout), 7+len(stdout)/100) {
 		if _, err := reader.Write(piece); err != nil || len(reader.line) > longestAnswer {
 			t.Fatalf("the reader holds %d bytes: %v", len(reader.line), err)

@@ -39,7 +39,7 @@ func (t *tail) Write(p []byte) (int, error) {
 func (t tail) words(mask Mask) string {
 	var lines []string
 	for line := range strings.FieldsFuncSeq(mask.apply(string(t[max(0, len(t)-tailBytes):])), func(c rune) bool { return c == '\n' || c == '\r' }) {
-		if line = strings.TrimSpace(safeLine(line)); line != "" {
+		if line = strings.TrimSpace(string(appendLine(nil, []byte(line)))); line != "" {
 			lines = append(lines, line)
 		}
 	}

@@ -37,7 +37,7 @@ type Runner struct {
 
 // Log says where the output of one command goes. Any field may be nil.
 type Log struct {
-	Show           func(lines string) // for the worker's user: whole lines that are safe to show, without the last newline
+	Show           func(lines []byte) // for the worker's user: whole lines that are safe to show, in a buffer that is used again
 	Stdout, Stderr io.Writer          // for the board: the streams as they are
 	Mask           Mask               // for the output in errors
 }
@@ -49,7 +49,7 @@ type stream struct {
 	log   io.Writer
 }
 
-func newStream(show func(string), log io.Writer) *stream {
+func newStream(show func([]byte), log io.Writer) *stream {
 	return &stream{lines: lineWriter{show: show}, log: cmp.Or(log, io.Discard)}
 }
 

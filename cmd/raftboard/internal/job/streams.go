@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -90,7 +89,7 @@ var terminalCode = regexp.MustCompile(`\x1b\[[0-?]*[ -/]*[@-~]`)
 // lineWriter splits a stream into lines that are safe to show. It passes on many at a time, because a system call
 // for each would hold up a command that prints much.
 type lineWriter struct {
-	show  func(lines string) // as in Log
+	show  func(lines []byte) // as in Log
 	line  []byte
 	ready []byte
 }
@@ -115,11 +114,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 
 func (w *lineWriter) endLine() {
 	before := len(w.ready)
-	if slices.ContainsFunc(w.line, func(c byte) bool { return c < ' ' || c > '~' }) {
-		w.ready = append(w.ready, safeLine(string(w.line))...)
-	} else {
-		w.ready = append(w.ready, bytes.TrimRight(w.line, " ")...)
-	}
+	w.ready = appendLine(w.ready, w.line)
 	if w.line = w.line[:0]; len(w.ready) > before {
 		w.ready = append(w.ready, '\n')
 	}
@@ -130,7 +125,7 @@ func (w *lineWriter) endLine() {
 
 func (w *lineWriter) showReady() {
 	if len(w.ready) > 0 {
-		w.show(string(w.ready[:len(w.ready)-1]))
+		w.show(w.ready)
 		w.ready = w.ready[:0]
 	}
 }
@@ -141,9 +136,16 @@ func (w *lineWriter) flush() {
 	w.showReady()
 }
 
-func safeLine(line string) string {
-	if strings.Contains(line, "\x1b") {
-		line = terminalCode.ReplaceAllString(line, "")
+// appendLine appends a line in a form that is safe to show.
+func appendLine(to, line []byte) []byte {
+	if bytes.Contains(line, []byte("\x1b[")) {
+		line = terminalCode.ReplaceAll(line, nil)
 	}
-	return render.Safe(strings.ReplaceAll(strings.TrimRightFunc(line, unicode.IsSpace), "\t", "    "))
+	for line = bytes.TrimRightFunc(line, unicode.IsSpace); ; {
+		tab := bytes.IndexByte(line, '\t')
+		if tab < 0 {
+			return render.AppendSafe(to, line)
+		}
+		to, line = append(render.AppendSafe(to, line[:tab]), "    "...), line[tab+1:]
+	}
 }

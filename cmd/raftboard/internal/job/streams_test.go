@@ -40,11 +40,11 @@ func TestOutputIsJSONOnlyIfTheBoardAcceptsIt(t *testing.T) {
 
 func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 	var logged strings.Builder
-	e := newStream(func(line string) {
+	e := newStream(func(line []byte) {
 		if len(line) > longestLine+utf8.UTFMax {
 			t.Errorf("a line has %d bytes", len(line))
 		}
-		logged.WriteString(line)
+		logged.Write(bytes.TrimSuffix(line, []byte("\n")))
 	}, nil)
 	long := strings.Repeat("€", 10*longestLine)
 	if _, err := e.Write([]byte(long + "\r\n\x1b[31merror\x1b[0m: \a\x00\xff")); err != nil {
@@ -59,6 +59,19 @@ func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 	}
 	if len(exit.Output) > reasonBytes || !utf8.ValidString(exit.Output) || !strings.HasPrefix(exit.Output, "…€") || !strings.HasSuffix(exit.Output, "€ | "+last) {
 		t.Errorf("the reason is %q", exit.Output)
+	}
+}
+
+func TestEndlessOutputTakesNoMoreMemory(t *testing.T) {
+	for _, text := range []string{"\x00", "y\n", "no newline\t"} {
+		s, piece := newStream(func([]byte) {}, nil), bytes.Repeat([]byte(text), 32<<10/len(text))
+		if n := testing.AllocsPerRun(1, func() {
+			for range 100 {
+				_, _ = s.Write(piece)
+			}
+		}); n > 10 { // other goroutines count too
+			t.Errorf("100 more pieces of %q take %v allocations", text, n)
+		}
 	}
 }
 

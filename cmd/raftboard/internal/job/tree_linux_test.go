@@ -96,8 +96,8 @@ func TestACommandWhoseDaemonRunsOnIsNotCalledStopped(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var daemons []platform.Process
-	_, err := runner.Run(ctx, nil, nil, Log{Show: func(line string) {
-		daemons = append(daemons, sleeperOf(t, line))
+	_, err := runner.Run(ctx, nil, nil, Log{Show: func(line []byte) {
+		daemons = append(daemons, sleeperOf(t, strings.TrimSpace(string(line))))
 		cancel()
 	}})
 	if !strings.Contains(Fate(err), "still runs") {

@@ -12,7 +12,7 @@ import (
 const noLogsUsage = "keep no log of CMD's output on the board"
 
 // logOf sends a command's output to the log of an attempt.
-func (a *app) logOf(held *client.Lease, show func(lines string)) job.Log {
+func (a *app) logOf(held *client.Lease, show func(lines []byte)) job.Log {
 	return job.Log{Show: show, Stdout: held.Stdout(), Stderr: held.Stderr(), Mask: a.mask}
 }
 

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ import (
 // logEvery is how often progress, or the same kind of warning, gets a line in a log.
 const logEvery = 10 * time.Second
 
+const eraseLine = "\r\x1b[K"
+
 // workDisplay is what raftboard work prints. On a terminal, a status line stays below the messages.
 type workDisplay struct {
 	a          *app
@@ -35,6 +38,7 @@ type workDisplay struct {
 	mu        sync.Mutex
 	latest    client.WorkProgress
 	status    string // the line that the terminal shows
+	buffer    []byte // of linesOf, so that endless output makes no garbage
 	logged    string // the counts that the log got last
 	loggedAt  time.Time
 	warnedAt  map[boardpb.Code]time.Time
@@ -49,14 +53,22 @@ func (d *workDisplay) say(message string) {
 }
 
 // linesOf returns the function that shows a command's output, or nil under --quiet.
-func (d *workDisplay) linesOf(prefix string) func(lines string) {
+func (d *workDisplay) linesOf(prefix string) func(lines []byte) {
 	if d.a.g.Quiet {
 		return nil
 	}
-	return func(lines string) {
+	return func(lines []byte) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.draw(prefix+strings.ReplaceAll(lines, "\n", "\n"+prefix)+"\n", d.status)
+		d.buffer = d.buffer[:0]
+		if d.status != "" {
+			d.buffer = append(d.buffer, eraseLine...)
+		}
+		for line := range bytes.Lines(lines) {
+			d.buffer = append(append(d.buffer, prefix...), line...)
+		}
+		d.buffer = append(d.buffer, d.status...)
+		_, _ = d.a.console.Stderr.Write(d.buffer) // the work goes on without a reader
 	}
 }
 
@@ -77,7 +89,7 @@ func (d *workDisplay) draw(lines, status string) {
 		return
 	}
 	if d.status != "" {
-		lines = "\r\x1b[K" + lines
+		lines = eraseLine + lines
 	}
 	d.status = status
 	_, _ = io.WriteString(d.a.console.Stderr, lines+status) // the work goes on without a reader
@@ -101,8 +113,12 @@ func (d *workDisplay) attempt(at client.Attempt) {
 	if at.Err != nil {
 		text += ": " + cli.Plain(at.Err.Error())
 	}
+	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
+	if wasStopped && errors.Is(at.Err, client.ErrTimeLimit) && !strings.HasSuffix(at.Err.Error(), stopped.Output) { // the board ended the attempt first
+		text += ": " + stopped.Output
+	}
 	// The summary shows neither a failure after a completion nor a process that runs on.
-	if stopped, is := errors.AsType[*job.StoppedError](ending); is && !stopped.Complete() || at.Outcome == client.AttemptDone && at.Err != nil {
+	if wasStopped && !stopped.Complete() || at.Outcome == client.AttemptDone && at.Err != nil {
 		d.sayLost(text + job.Fate(ending))
 	} else {
 		d.say(text + job.Fate(ending))
