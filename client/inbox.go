@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/recipient"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -16,27 +16,30 @@ const Human = boardpb.Human
 
 // Letter is a message for somebody's inbox.
 type Letter struct {
-	To      []string // names; a reply needs none
+	To      []string // names, keys of items, or "all"; a reply needs none
 	Text    string
 	ReplyTo uint64 // the message that it answers, whose author gets it too
 	Person  bool   // a person wrote it
+	Item    string // the item that the sender works on, whose later attempts get the replies too; by default the only one that its loop holds
 }
 
 // Send posts a transcript message that mentions its recipients, so it is not private. The Result's Version is
-// the number of the message. The cluster must be at feature level 3.
+// the number of the message. The cluster must be at feature level 3, and at level 4 for a message to an item or to all.
 func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error) {
 	if len(letter.To) == 0 && letter.ReplyTo == 0 {
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "to",
 			Message: "to: the message is for nobody", Hint: "name a recipient, or the message that it answers"}}
 	}
 	post := &boardpb.Post{Content: letter.Text, Person: letter.Person, Under: &boardpb.Post_NoParent{NoParent: true}}
-	for _, name := range letter.To {
-		post.To = append(post.To, strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), "@"))) // as a mention is read
-	}
+	to := recipient.Parse(letter.To)
+	post.To, post.ToItems, post.ToAll = to.Names, to.Keys, to.All
 	if letter.ReplyTo > 0 {
 		post.Under, post.OnParentsDesk = &boardpb.Post_Parent{Parent: letter.ReplyTo}, true
 	}
-	res, err := w.Say(ctx, post)
+	res, err := w.send(ctx, &boardpb.Command{UnderItem: letter.Item, Op: &boardpb.Command_Post{Post: post}})
+	if letter.Item != "" && belowLevelOfField(err) { // there, replies go by name
+		res, err = w.Say(ctx, post)
+	}
 	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" { // the board speaks of desks
 		refused.Result.Message = fmt.Sprintf("msg:%d is no message that can be answered", letter.ReplyTo)
 		refused.Result.Hint = "give the number of a message in your inbox, or of an open question"
@@ -54,6 +57,12 @@ type InboxOptions struct {
 	AnswersTo uint64        // instead: what others have answered to this message
 	Questions bool          // instead: the messages to Human that no person has answered
 	Loop      string        // leave out what this loop sent, and the replies to the name's other live loops
+
+	// Job is the attempt that the caller was started for, as [Lease.Job] gives it. The inbox then has all messages to its
+	// item, and those to the name or to all since it began. Mark them with [Board.MarkPageRead].
+	Job       *boardpb.AttemptRef
+	HeldBy    string  // a loop: add the messages to the items that it holds, which MarkPageRead marks too
+	AfterHeld *uint64 // without Job: After, for those
 }
 
 // Inbox reads the messages that mention the caller or answer its messages, the oldest first. They repeat until you
@@ -62,7 +71,8 @@ type InboxOptions struct {
 func (b *Board) Inbox(ctx context.Context, opts InboxOptions) (*wirepb.InboxAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Inbox{Inbox: &wirepb.InboxQuery{Name: opts.Name, After: opts.After,
-			Limit: opts.Limit, WaitMs: waitMs, AnswersTo: opts.AnswersTo, Questions: opts.Questions, Loop: opts.Loop, ReadAhead: listOf(opts.ReadAhead)}}}
+			Limit: opts.Limit, WaitMs: waitMs, AnswersTo: opts.AnswersTo, Questions: opts.Questions, Loop: opts.Loop, ReadAhead: listOf(opts.ReadAhead),
+			Job: opts.Job, HeldBy: opts.HeldBy, AfterHeld: opts.AfterHeld}}}
 	}, func(resp *wirepb.ReadResponse) bool { return len(resp.GetInbox().GetRows()) > 0 })
 	return resp.GetInbox(), at, err
 }
@@ -82,13 +92,26 @@ func (w writes) MarkRead(ctx context.Context, throughMessage, throughRev uint64)
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}})
 }
 
+// MarkPageRead marks the messages of an answer of [Board.Inbox] through one of them, for the name, job or items that it was read for.
+func (b *Board) MarkPageRead(ctx context.Context, page *wirepb.InboxAnswer, through uint64) (*boardpb.Result, error) {
+	op := &boardpb.MarkRead{ThroughMessage: through, Job: page.GetJob(), Held: page.GetHeld()}
+	return b.send(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}})
+}
+
+// Job names this attempt for [InboxOptions] and [NewsOptions].
+func (l *Lease) Job() *boardpb.AttemptRef {
+	return &boardpb.AttemptRef{Key: l.Key(), Generation: l.Generation()}
+}
+
 // NewsOptions are the options of [Board.News].
 type NewsOptions struct {
-	AfterRev     *uint64       // instead of the read position of the news
-	AfterMessage *uint64       // instead of that of the inbox
-	ReadAhead    *[]uint64     // with AfterMessage, as in InboxOptions
-	Loop         string        // whose lost leases and locks to report
-	Wait         time.Duration // how long to wait for fresh news
+	AfterRev     *uint64             // instead of the read position of the news
+	AfterMessage *uint64             // instead of that of the inbox
+	ReadAhead    *[]uint64           // with AfterMessage, as in InboxOptions
+	Loop         string              // whose lost leases and locks to report
+	Wait         time.Duration       // how long to wait for fresh news
+	Job          *boardpb.AttemptRef // as in InboxOptions
+	HeldBy       string              // likewise
 }
 
 // News reads what the caller should hear of: unread messages, lost leases, results that were sent back, and changes
@@ -96,7 +119,7 @@ type NewsOptions struct {
 func (b *Board) News(ctx context.Context, opts NewsOptions) (*wirepb.NewsAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_News{News: &wirepb.NewsQuery{AfterRev: opts.AfterRev,
-			AfterMessage: opts.AfterMessage, ReadAhead: listOf(opts.ReadAhead), Loop: opts.Loop, WaitMs: waitMs}}}
+			AfterMessage: opts.AfterMessage, ReadAhead: listOf(opts.ReadAhead), Loop: opts.Loop, WaitMs: waitMs, Job: opts.Job, HeldBy: opts.HeldBy}}}
 	}, func(resp *wirepb.ReadResponse) bool { return resp.GetNews().GetFresh() })
 	return resp.GetNews(), at, err
 }

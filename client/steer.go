@@ -36,11 +36,19 @@ type Selection struct {
 // Steered counts what Cancel, Retry or Edit did, or would do.
 type Steered struct {
 	Changed    uint64 // selected items
-	Dependents uint64 // other items that Cancel cancelled with them
-	Held       uint64 // leases that Cancel ended, or items that Edit left alone because they are held
+	Dependents uint64 // other items that were cancelled or redone with them
+	Held       uint64 // leases that Cancel or Retry ended, or items that Edit left alone because they are held
 	Forbidden  uint64 // items that the caller may not change
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, or would wait for themselves
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
+	Outdated   uint64 // done and held items that keep a result which Retry sent back; see RetryOptions.Dependents
+
+	outdatedKeys [10]string // an array keeps the type comparable
+}
+
+// OutdatedKeys names up to ten of the outdated items. It leaves out those beyond the token's scope.
+func (s Steered) OutdatedKeys() []string {
+	return slices.DeleteFunc(s.outdatedKeys[:], func(key string) bool { return key == "" })
 }
 
 // CancelOptions are the options of Cancel.
@@ -67,6 +75,9 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 // RetryOptions are the options of Retry.
 type RetryOptions struct {
 	Note string // for the next claimant
+	// Dependents also redoes the done and held items that used a result which is sent back, directly or through others.
+	// That includes earlier results of the named items, whatever their status is now. It needs feature level 4.
+	Dependents bool
 }
 
 // Retry puts the selected parked items back into the queue with all their attempts, prerequisites first.
@@ -74,7 +85,7 @@ type RetryOptions struct {
 // It works as [Board.Cancel] does.
 func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (Steered, error) {
 	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note}}}
+		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents}}}
 	})
 }
 
@@ -170,6 +181,8 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		total.Forbidden += tally.GetForbidden()
 		total.Done += tally.GetDone()
 		total.Skipped += tally.GetSkipped()
+		total.Outdated += tally.GetOutdated()
+		copy(total.outdatedKeys[:], withoutRepeats(append(total.OutdatedKeys(), tally.GetOutdatedKeys()...)))
 		if items.Progress != nil {
 			items.Progress(total)
 		}

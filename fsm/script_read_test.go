@@ -209,6 +209,8 @@ func (s *script) readRest(b *state.Board, verb string, c *call) (lines []string,
 			lines = append(lines, "→ "+s.message(e.ProtoReflect()))
 		}
 		return append(lines, "→ end"), nil
+	case "inbox":
+		return s.readInbox(b, c), nil
 	case "table":
 		return s.readTable(b, c), nil
 	case "wall":

@@ -200,3 +200,17 @@ func (s *script) source(o *boardpb.PostDigest) []byte {
 	})
 	return source.Hash()
 }
+
+// readInbox answers "? inbox NAME KEY" for the latest attempt at KEY, or with "-" for the name alone.
+func (s *script) readInbox(b *state.Board, c *call) []string {
+	q := transcript.InboxQuery{Name: c.word("name")}
+	if key := c.word("key"); key != "-" {
+		q.Job = &boardpb.AttemptRef{Key: key}
+	}
+	rows, _ := transcript.Inbox(b, q)
+	lines := []string{fmt.Sprintf("→ %d unread", len(rows))}
+	for _, row := range rows {
+		lines = append(lines, s.said(row))
+	}
+	return lines
+}

@@ -21,6 +21,7 @@ func (r *queueRig) inSteps(op string, between func()) (total *boardpb.Tally, ste
 			r.t.Fatalf("%s: %v", op, got)
 		}
 		total.Changed, total.Dependents = total.Changed+got.Tally.Changed, total.Dependents+got.Tally.Dependents
+		total.Outdated += got.Tally.Outdated
 		items.From, items.UpToRev = got.Key, got.Version
 		between()
 		r.settle()

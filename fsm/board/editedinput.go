@@ -16,9 +16,8 @@ func pairWithInput(l *boardpb.Lease, inputRef string) {
 	l.Previous = slices.Clone(l.Previous)
 	for i, p := range l.Previous {
 		if p.InputRef == "" {
-			p = state.ClonePrevious(p)
-			p.InputRef, p.OutdatedRefs, p.PartialRefs = inputRef, p.PartialRefs, nil
-			l.Previous[i] = p
+			l.Previous[i] = withOutdatedWork(p)
+			l.Previous[i].InputRef = inputRef
 		}
 	}
 	if l.Retried.GetResultRef() != "" && l.Retried.InputRef == "" {

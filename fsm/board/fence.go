@@ -134,7 +134,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	case x.Key(l.Key).Deleted():
 		next.Attempts = 0 // the item is gone: what is posted under its key next is new work
 	case cause == boardpb.EndedBy_ENDED_BY_CANCELLED:
-		next.Cancelled = true
+		next.Cancelled = to == parked // Redo cancels only the attempt
 	case to == parked, to == free && exhausted(x, l, cause):
 		next.State, next.Reason = parked, parkReason(l, cause, reason)
 		x.Counters().Parks++

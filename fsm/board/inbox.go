@@ -11,7 +11,13 @@ import (
 
 // constant: the operation that moves read positions.
 var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
-	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages()) > 0 }})
+	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages())+len(o.GetHeld()) > 0 || o.GetJob() != nil },
+	check: func(o *boardpb.MarkRead) *boardpb.Result {
+		if len(o.Held) > state.MaxMarkedAttempts {
+			return bad("held", "%d attempts, at most %d", len(o.Held), state.MaxMarkedAttempts)
+		}
+		return nil
+	}})
 
 const fieldReadAhead = "messages"
 
@@ -21,45 +27,86 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	if last >= x.NextSequence() { // it would hide messages that are still to come
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(last)}
 	}
-	ahead := x.ReadAheadWith(Caller(x), o.ThroughMessage, o.Messages)
-	if len(ahead) > state.MaxPresent {
-		return &boardpb.Result{Code: boardpb.Code_CODE_PRESENT_SET_OVERFLOW, Field: fieldReadAhead, Got: uint64(len(ahead)), Limit: state.MaxPresent}
+	through, singles, attempts := o.ThroughMessage, o.Messages, o.Held
+	if o.Job != nil {
+		through, singles, attempts = 0, nil, []*boardpb.AttemptRef{o.Job}
+		if isCallersLatest(x, o.Job) {
+			through = x.ReadByJob(Caller(x), x.Lease(o.Job.Key), o.ThroughMessage)
+		}
 	}
-	rev := min(o.ThroughRev, x.Head())
-	if bytes := x.ReadPositionBytes(Caller(x), last, rev); bytes > 0 {
+	ahead, rev := x.ReadAheadWith(Caller(x), through, singles), min(o.ThroughRev, x.Head())
+	mostAhead, bytes := len(ahead), x.ReadPositionBytes(Caller(x), slices.Max(append([]uint64{through}, singles...)), rev)
+	var positions []*boardpb.Watermark
+	for _, a := range attempts {
+		if last > 0 && mostAhead <= state.MaxPresent && isCallersLatest(x, a) { // an earlier attempt must hide nothing from its successor
+			w, isNew := x.AttemptPositionWith(a, o.ThroughMessage, o.Messages)
+			if positions, mostAhead = append(positions, w), max(mostAhead, len(w.PresentAbove)); isNew {
+				bytes += state.WatermarkBytes
+			}
+		}
+	}
+	if mostAhead > state.MaxPresent {
+		return &boardpb.Result{Code: boardpb.Code_CODE_PRESENT_SET_OVERFLOW, Field: fieldReadAhead, Got: uint64(mostAhead), Limit: state.MaxPresent}
+	}
+	if bytes > 0 {
 		if r := RoomFor(x, "", bytes); r != nil {
 			return r
 		}
 	}
-	x.MarkRead(Caller(x), o.ThroughMessage, rev)
+	x.MarkRead(Caller(x), through, rev)
 	if x.AtLevel(state.Level4) {
 		x.PutReadAhead(Caller(x), ahead)
+	}
+	for _, w := range positions {
+		x.PutWatermark(w)
 	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 
+func isCallersLatest(x *state.Txn, a *boardpb.AttemptRef) bool {
+	l := x.Lease(a.Key)
+	return l.GetGeneration() == a.Generation && state.OwnerOfAttempt(l, a.Generation) == Caller(x)
+}
+
 // AddressedContent is what a post says, with a mention of each recipient before it.
 func AddressedContent(o *boardpb.Post) string {
-	if len(o.To) == 0 {
+	var to []string
+	for _, name := range o.To {
+		to = append(to, "@"+name)
+	}
+	if o.ToAll {
+		to = append(to, "@all")
+	}
+	if len(o.ToItems) > 0 { // behind an @, the start of a key could pass for a name
+		to = append(to, "(to "+strings.Join(o.ToItems, ", ")+")")
+	}
+	if len(to) == 0 {
 		return o.Content
 	}
 	separator := " "
 	if start := strings.TrimLeft(o.Content, " "); strings.HasPrefix(start, "```") || strings.HasPrefix(start, "~~~") {
 		separator = "\n" // a code block begins on a line of its own
 	}
-	return "@" + strings.Join(o.To, " @") + separator + o.Content
+	return strings.Join(to, " ") + separator + o.Content
 }
 
 func checkRecipients(o *boardpb.Post) *boardpb.Result {
 	switch {
 	case o.OnParentsDesk && (o.GetParent() == 0 || o.Desk != ""):
 		return bad("on_parents_desk", "it needs a parent, and no desk")
-	case len(o.To) == 0:
+	case len(o.To)+len(o.ToItems) == 0 && !o.ToAll:
 		return nil
+	case len(o.ToItems) > state.MaxMentions:
+		return bad("to", "%d items, at most %d; send several messages, or one to all", len(o.ToItems), state.MaxMentions)
 	case len(o.To) > state.MaxMentions:
 		return bad("to", "%d names, at most %d; send several messages", len(o.To), state.MaxMentions)
 	case o.Sidecar != nil || o.Kind > boardpb.MessageKind_MESSAGE_KIND_CHAT:
 		return bad("to", "only a chat message without a sidecar has recipients")
+	}
+	for _, key := range o.ToItems {
+		if why := state.CheckKey(key); why != "" {
+			return bad("to", "%+q is not the key of one item: %s", clip(key), why)
+		}
 	}
 	for i, name := range o.To {
 		field := fmt.Sprintf("to/%d", i)

@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -195,7 +196,8 @@ func remember(x *state.Txn, r *boardpb.Result, hash [16]byte, steps []byte) {
 func summarize(x *state.Txn, r *boardpb.Result, k *boardpb.Kept) {
 	c := x.Command()
 	k.Outcome, k.Code, k.Rev, k.Version, k.Generation = r.Outcome, r.Code, r.Rev, r.Version, r.Generation
-	k.Who, k.Number = cmp.Or(r.Holder, r.Author, r.Incarnation), max(r.Limit, r.Next, r.OldestRev, r.Tally.GetDone())
+	k.Who = cmp.Or(r.Holder, r.Author, r.Incarnation, strings.Join(r.Tally.GetOutdatedKeys(), " "))
+	k.Number = max(r.Limit, r.Next, r.OldestRev, r.Tally.GetDone(), r.Tally.GetOutdated())
 	k.ExpiresTMs, k.Field, k.Got = r.ExpiresTMs, r.Field, r.Got
 	waits := c.GetClaim().GetWaitMs() > 0 // whoever cancels it does not send the body again
 	if named := cmp.Or(r.Key, r.Loop); named != bodyKey(c) || waits {

@@ -18,7 +18,8 @@ const FieldParent = "parent"
 // constant: the operations that package transcript applies.
 var (
 	postOp = newOp(operation[*boardpb.Post]{role: writers, surface: transcriptSurface, flags: says | runsAlone, check: checkPost,
-		usesLevel3: func(o *boardpb.Post) bool { return len(o.GetTo()) > 0 || o.GetOnParentsDesk() }})
+		usesLevel3: func(o *boardpb.Post) bool { return len(o.GetTo()) > 0 || o.GetOnParentsDesk() },
+		usesLevel4: func(o *boardpb.Post) bool { return len(o.GetToItems()) > 0 || o.GetToAll() }})
 	postDigestOp  = newOp(operation[*boardpb.PostDigest]{role: anyOf(boardpb.Role_ROLE_DIGESTER), surface: transcriptSurface, flags: says, check: checkDigest})
 	commitDeltaOp = newOp(operation[*boardpb.CommitDelta]{role: writers, surface: transcriptSurface,
 		checkWith: func(c *boardpb.Command, o *boardpb.CommitDelta) *boardpb.Result {

@@ -25,7 +25,7 @@ func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 		next.Previous = slices.Clone(l.Previous)
 		next.Previous[i] = state.ClonePrevious(l.Previous[i])
 		refs, omitted = &next.Previous[i].PartialRefs, &next.Previous[i].PartialOmitted
-		if next.Previous[i].InputRef != "" {
+		if isOutdated(next.Previous[i]) {
 			refs = &next.Previous[i].OutdatedRefs
 		}
 	}

@@ -2,6 +2,7 @@ package board
 
 import (
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -12,7 +13,7 @@ import (
 // constant: the operations of package steer. It decides for each item whether the caller may change it.
 var (
 	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel})
-	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry})
+	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents})
 	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
 		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
 	}})
@@ -27,7 +28,8 @@ func itemsOp[O interface {
 }](op operation[O]) *descriptor {
 	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallSteered
 	op.keys = func(o O) []string { return selected(o.GetItems()) } // a pattern names no lease
-	op.usesLevel4 = func(o O) bool { return o.GetItems().GetNextKey() != "" }
+	ownFields := op.usesLevel4
+	op.usesLevel4 = func(o O) bool { return o.GetItems().GetNextKey() != "" || ownFields != nil && ownFields(o) }
 	if op.reach == nil {
 		op.reach = func(o O) Reach { return Reach{Keys: selected(o.GetItems())} }
 	}
@@ -124,10 +126,12 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 	return nil
 }
 
-// recallSteered finds the count of done items beside the list of numbers, which a node of feature level 3 that
+// recallSteered finds the count of done or outdated items beside the list of numbers, which a node of feature level 3 that
 // restores a backup could not read if it were longer.
 func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
-	if recallTally(x, k, r); r.Tally != nil {
+	if recallTally(x, k, r); r.Tally != nil && x.Command().GetRetryItems() != nil {
+		r.Tally.Outdated, r.Tally.OutdatedKeys, r.Limit = k.Number, strings.Fields(k.Who), 0
+	} else if r.Tally != nil {
 		r.Tally.Done, r.Limit = k.Number, 0
 	}
 }

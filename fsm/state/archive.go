@@ -61,7 +61,7 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 // withoutText keeps what threads, marks and standings need of a message.
 func withoutText(p *boardpb.Posted) *boardpb.Posted {
 	stub := proto.CloneOf(&boardpb.Posted{Message: p.Message, Sidecar: &boardpb.Sidecar{Traces: p.Sidecar.GetTraces()}})
-	stub.Message.Content = ""
+	stub.Message.Content, stub.Message.ToItems = "", nil
 	for _, t := range stub.Sidecar.Traces {
 		t.Topic, t.Text = strings.Clone(t.Topic), "" // the topic shares its memory with the content
 	}

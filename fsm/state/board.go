@@ -68,23 +68,24 @@ type board struct {
 	loopsByName links // see placeAmongLoops
 	workers     links // their active loops
 
-	endedLoops   btree.Set[string] // check time, loop: the order in which they give way
-	queues       []readyQueue      // by namespace
-	patterns     patternQueues
-	statuses     statusIndex
-	rules        patternMap[*ruleIndex]
-	triggers     triggerIndex
-	firingBytes  int // what the firings count against the memory budget
-	countsBytes  int // and the counts of items
-	logs         logIndex
-	after        afterIndex
-	neededBy     links
-	onceNeededBy links // the same for dependents that are done or cancelled
-	followers    links
-	locks        links           // on paths: by holder, then loop NUL item NUL key
-	sentBack     links           // by worker, then rev and key
-	expiring     []expiringItems // by namespace
-	retention    Deadline        // when the next of those goes; zero: never
+	endedLoops    btree.Set[string] // check time, loop: the order in which they give way
+	queues        []readyQueue      // by namespace
+	patterns      patternQueues
+	statuses      statusIndex
+	rules         patternMap[*ruleIndex]
+	triggers      triggerIndex
+	firingBytes   int // what the firings count against the memory budget
+	countsBytes   int // and the counts of items
+	logs          logIndex
+	after         afterIndex
+	neededBy      links
+	onceNeededBy  links // the same for dependents that are done or cancelled
+	doneFollowers links // from the entries of after to the done items that have them
+	followers     links
+	locks         links           // on paths: by holder, then loop NUL item NUL key
+	sentBack      links           // by worker, then rev and key
+	expiring      []expiringItems // by namespace
+	retention     Deadline        // when the next of those goes; zero: never
 }
 
 // head holds the numbers of a board. A Txn works on a copy.

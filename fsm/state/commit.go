@@ -139,6 +139,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	b.surplus += surplusOfLease(next, l) - surplusOfLease(rec, old)
 	b.leasesExempt += exemptOfLease(next, l) - exemptOfLease(rec, old)
 	b.followNeeds(key, old, l)
+	b.followDoneAfter(key, old, l)
 	b.followSentBack(key, old.GetRetried(), l.GetRetried())
 	if IsPathLock(key) {
 		x.s.lockChanged(b, key, old, l)

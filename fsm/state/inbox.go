@@ -30,9 +30,11 @@ func Answers(reply, parent *boardpb.Message) bool {
 		(r.GetId() != p.GetId() || r.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && (r.GetKind() != p.GetKind() || reply.Loop != parent.Loop))
 }
 
-// Reaches tells whether a reply goes to the inbox of its parent's author, which it also does between two sessions of one name.
+// Reaches tells whether a reply goes to the inbox of its parent's author, which it also does between two sessions or jobs of one name.
 func Reaches(reply, parent *boardpb.Message) bool {
-	return Answers(reply, parent) || parent != nil && reply.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT && reply.Loop != "" && parent.Loop != "" && reply.Loop != parent.Loop
+	return Answers(reply, parent) || parent != nil && reply.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT &&
+		(reply.Loop != "" && parent.Loop != "" && reply.Loop != parent.Loop ||
+			parent.FromItem != nil && reply.FromItem.GetKey() != parent.FromItem.Key && (reply.FromItem != nil || reply.Loop == "" || reply.Loop != parent.Loop))
 }
 
 // inboxPlaces lists where a message stands in inboxes and among the questions. An archived one stands nowhere.
@@ -45,6 +47,12 @@ func (b *board) inboxPlaces(p *boardpb.Posted) (places []string) {
 		if isInboxName(mention.Name) {
 			places = append(places, placeIn(inboxOrder(mention.Name), m.Sequence))
 		}
+	}
+	for _, item := range m.ToItems {
+		places = append(places, placeIn(string(AddressOfItem(item)), m.Sequence))
+	}
+	if m.ToAll {
+		places = append(places, placeIn(string(AddressOfAll), m.Sequence))
 	}
 	if IsQuestion(p) {
 		places = append(places, placeIn(questionOrder, m.Sequence))
@@ -153,7 +161,10 @@ func (b *Board) ReadAhead(name string) []uint64 {
 
 // ReadAheadWith is what that list becomes if the name reads through one message, and reads some others.
 func (x *Txn) ReadAheadWith(name string, through uint64, others []uint64) []uint64 {
-	inbox := x.Watermark(inboxReader, name, 0)
+	return readAheadWith(x.Watermark(inboxReader, name, 0), through, others)
+}
+
+func readAheadWith(inbox *boardpb.Watermark, through uint64, others []uint64) []uint64 {
 	ahead := slices.DeleteFunc(slices.Concat(inbox.GetPresentAbove(), others), func(n uint64) bool { return n <= max(through, inbox.GetSequence()) })
 	slices.Sort(ahead)
 	return slices.Compact(ahead)

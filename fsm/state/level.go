@@ -123,12 +123,14 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"LoopOpen":       5,
 	"BoardSettings":  22,
 	"RetryItems":     3,
+	"Post":           12,
+	"Message":        16,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
-	case hasField(r.ProtoReflect(), isLevel4Field):
+	case isAttemptPosition(r), hasField(r.ProtoReflect(), isLevel4Field):
 		return Level4
 	case isOfPathLock(r), hasField(r.ProtoReflect(), isLevel3Field):
 		return Level3

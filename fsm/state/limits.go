@@ -73,6 +73,7 @@ const (
 	MaxSelectedKeys  = 1024          // that one steering command names
 	SteerScan        = 4096          // items that one of its steps looks at
 	SteerPerStep     = 128           // and changes
+	MaxOutdatedKeys  = 10            // that the answer to a retry names
 	SteerStepBytes   = 256 << 10     // of the values that one step of an edit stores
 	ExpiredPerStep   = 64            // done items that keep_done removes in one commit
 
@@ -180,3 +181,6 @@ const (
 	needOverhead    = 64  // bytes counted for one need of an item beside its key
 	pastOverhead    = 128 // bytes counted for an earlier state of a lease, which shares its texts
 )
+
+// MaxMarkedAttempts is how many attempts one command marks messages for.
+const MaxMarkedAttempts = 200

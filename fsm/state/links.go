@@ -43,14 +43,16 @@ func (s *links) publish() *btree.Set[string] {
 }
 
 // heads calls each once for every head, in order.
-func (s *links) heads(each func(head string)) {
-	for from := ""; ; {
+func (s *links) heads(each func(head string)) { s.headsUnder("", each) }
+
+func (s *links) headsUnder(prefix string, each func(head string)) {
+	for from := prefix; ; {
 		head := ""
 		s.pairs.Ascend(from, func(pair string) bool {
 			head, _, _ = strings.Cut(pair, "\x00")
 			return false
 		})
-		if head == "" {
+		if head == "" || !strings.HasPrefix(head, prefix) {
 			return
 		}
 		each(head)

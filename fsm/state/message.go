@@ -137,6 +137,7 @@ func MessageBytes(p *boardpb.Posted) uint64 {
 	for _, m := range p.Sidecar.GetMentions() {
 		n += traceOverhead + len(m.Text) + len(m.Name) + len(m.Desk)
 	}
+	n += itemRefBytes(m)
 	for _, part := range p.Sidecar.GetParts() {
 		n += len(part)
 	}
@@ -420,6 +421,17 @@ func (e *encoder) posted(board string, v *boardpb.Posted) Sum {
 	if v.Archived != nil {
 		e.added(4, 1)
 		e.message(v.Archived, nil)
+	}
+	if m.GetFromItem() != nil {
+		e.added(16, 1)
+		e.message(m.FromItem, nil)
+	}
+	e.added(17, uint64(len(m.GetToItems())))
+	for _, item := range m.GetToItems() {
+		e.message(item, nil)
+	}
+	if m.GetToAll() {
+		e.added(18, 1)
 	}
 	return e.sum()
 }

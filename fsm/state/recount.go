@@ -14,7 +14,7 @@ func (b *board) recount() {
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
 	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
 	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
-	b.onceNeededBy = links{}
+	b.onceNeededBy, b.doneFollowers = links{}, links{}
 	b.indexRules()
 	b.indexTriggers()
 	b.countFirings()
@@ -112,6 +112,7 @@ func (b *board) recountLeases(old *replacedList) {
 		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
 		b.indexItem(l, rec.now)
 		b.followNeeds(key, nil, l)
+		b.followDoneAfter(key, nil, l)
 		b.followSentBack(key, nil, l.Retried)
 		if l.State == boardpb.LeaseState_LEASE_STATE_FREE {
 			b.followTomb(key, nil, nil)

@@ -2,6 +2,7 @@ package steer
 
 import (
 	"encoding/hex"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -136,5 +137,6 @@ func stepOrNil(x *state.Txn) *boardpb.Result {
 // sum adds two tallies, which may be nil.
 func sum(a, b *boardpb.Tally) *boardpb.Tally {
 	return &boardpb.Tally{Changed: a.GetChanged() + b.GetChanged(), Dependents: a.GetDependents() + b.GetDependents(), Held: a.GetHeld() + b.GetHeld(),
-		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped(), Done: a.GetDone() + b.GetDone()}
+		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped(), Done: a.GetDone() + b.GetDone(),
+		Outdated: a.GetOutdated() + b.GetOutdated(), OutdatedKeys: firstKeys(slices.Concat(a.GetOutdatedKeys(), b.GetOutdatedKeys()))}
 }

@@ -11,6 +11,7 @@
 //
 //	step.go                          a selection, who may change its items, and the bounds of a step
 //	cancel.go, retry.go, edit.go     the three commands on items
+//	outdated.go                      the items that have used a result which a retry sends back
 //	carryon.go                       the steps after the first, and their counts
 //	rules.go                         setting a rule, and serving the claims that waited for it
 package steer

@@ -14,32 +14,60 @@ type retrier struct {
 	*step
 	note    string
 	entered map[string]bool // keys, and patterns of after, that this step has gone into
+
+	dependents bool
+	found      map[string]bool        // the outdated items that this step has met
+	exhausted  map[state.Waiters]bool // the walks that can find no more of them
+	witness    map[string]string      // by pattern of after: an item that an earlier step has sent back, or "" if there is none
 }
 
 func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
-	r := retrier{newStep(x, op.Items, parked), op.Note, map[string]bool{}}
+	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, entered: map[string]bool{},
+		dependents: op.Dependents, found: map[string]bool{}, exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
+	r.anyStatus = op.Dependents // an earlier step or command may have sent the result back
 	if r.upToRev == 0 {
 		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
 	}
-	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(*boardpb.Lease) bool { return false })
+	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(l *boardpb.Lease) bool { return op.Dependents && r.mayChange(l) })
 }
 
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
-	if !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single() && !r.retryPrerequisites(l) {
-		return false, nil
+	goesBack := r.selects(l)
+	if goesBack {
+		if !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single() && !r.retryPrerequisites(l) {
+			return false, nil
+		}
+		if refused = r.retryOne(r.x.Lease(l.Key)); refused != nil && r.single() {
+			return true, refused
+		} else if refused != nil {
+			r.tally.Skipped++
+			return true, nil
+		}
 	}
-	if refused = r.retryOne(r.x.Lease(l.Key)); refused != nil && !r.single() {
-		r.tally.Skipped++
+	if !r.dependents {
 		return true, nil
 	}
-	return true, refused
+	defer r.scanSince(r.descended)
+	return r.redoOutdated(r.sourceOf(r.x.Lease(l.Key), goesBack)), nil
+}
+
+// scanSince lets a search for outdated items end the step, even if it has changed nothing.
+func (r retrier) scanSince(descended int) { r.scanned += r.descended - descended }
+
+func (r retrier) check(l *boardpb.Lease) *boardpb.Result {
+	var search state.CycleSearch
+	refused := board.CheckRequeue(r.x, l, &search)
+	r.scanned += search.Work
+	return refused
 }
 
 func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
-	var search state.CycleSearch
-	refused := board.CheckRequeue(r.x, l, &search)
-	if r.scanned += search.Work; refused != nil {
+	if refused := r.check(l); refused != nil {
 		return refused
+	}
+	if l.Status() == done && !r.dependents && r.x.AtLevel(state.Level4) {
+		defer r.scanSince(r.descended)
+		r.countOutdated(l)
 	}
 	if r.tally.Changed++; !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))

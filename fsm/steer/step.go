@@ -61,6 +61,7 @@ type step struct {
 	changes   int  // of at most SteerPerStep; a large change counts several times
 	descended int  // items that were passed on the way to prerequisites or dependents
 	unbounded bool // the step must run to the end of the selection
+	anyStatus bool // it also visits the items that the selection names and does not select
 }
 
 func newStep(x *state.Txn, items *boardpb.Selection, byDefault ...boardpb.ItemStatus) *step {
@@ -122,14 +123,14 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 			out.Key = key
 			return false
 		}
-		if status != other && !slices.Contains(s.statuses, status) || !s.names(key) {
+		if !s.anyStatus && status != other && !slices.Contains(s.statuses, status) || !s.names(key) {
 			return true
 		}
 		finished := true
 		switch l := s.x.Lease(key); {
 		case s.selects(l) && !s.mayChange(l):
 			s.tally.Forbidden++
-		case s.selects(l), l.Posted && l.Status() == other && also(l):
+		case s.selects(l), l.Posted && (s.anyStatus || l.Status() == other) && also(l):
 			finished, refused = visit(l)
 		}
 		if !finished {
@@ -164,7 +165,7 @@ func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
 	case !s.mayChange(l):
 		return board.NotPoster(s.x, l)
-	case s.selects(l), other == cancelled && l.Cancelled:
+	case s.selects(l), s.anyStatus && (s.items.From != "" || !slices.Contains(s.statuses, l.Status())), other == cancelled && l.Cancelled:
 		return nil
 	case slices.Contains(s.statuses, l.Status()):
 		r := board.WrongStatus(l)

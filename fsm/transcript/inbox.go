@@ -2,12 +2,10 @@ package transcript
 
 import (
 	"fmt"
-	"slices"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
 )
 
 const (
@@ -28,6 +26,10 @@ type InboxQuery struct {
 	AnswersTo uint64
 	Questions bool
 	Loop      string // leave out what this loop sent
+
+	Job       *boardpb.AttemptRef // the attempt that the reader was started for
+	HeldBy    string              // a loop: add the messages of the items that it holds
+	AfterHeld *uint64             // without Job: After, for those
 }
 
 // Check refuses a query that asks for what the board cannot have.
@@ -51,12 +53,6 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 	var after uint64
 	if q.After != nil {
 		after = *q.After
-	} else if q.AnswersTo == 0 && !q.Questions {
-		after, _ = b.ReadPositions(q.Name)
-		q.ReadAhead = new(b.ReadAhead(q.Name))
-		if planted.Bug("M59") && after > 0 {
-			after++
-		}
 	}
 	others := func(p *boardpb.Posted) bool { return q.Loop != "" && p.Message.Loop == q.Loop || each(p) }
 	switch {
@@ -66,9 +62,7 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 		asked := b.Message(q.AnswersTo).GetMessage()
 		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
 	default:
-		b.Inbox(q.Name, after, func(p *boardpb.Posted) bool {
-			return q.ReadAhead != nil && slices.Contains(*q.ReadAhead, p.Message.Sequence) || !IsForSession(b, p, q.Name, q.Loop) || each(p)
-		})
+		q.Reader(b).Each(each)
 	}
 }
 
@@ -99,10 +93,12 @@ func Inbox(b *state.Board, q InboxQuery) (rows []Row, more uint32) {
 	return rows, more
 }
 
-// Unread counts the messages behind a name's read position.
+// Unread counts the messages behind a name's read position. It leaves out those to all, which a worker's name never reads.
 func Unread(b *state.Board, name string) (n uint32) {
-	InboxQuery{Name: name}.Each(b, func(*boardpb.Posted) bool {
-		n++
+	InboxQuery{Name: name}.Each(b, func(p *boardpb.Posted) bool {
+		if !p.Message.ToAll {
+			n++
+		}
 		return n < CountedMost
 	})
 	return n

@@ -51,7 +51,10 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: board.FieldParent, Got: m.Parent}
 		}
 	}
-	var r *boardpb.Result
+	r := address(x, m, o)
+	if r != nil {
+		return r
+	}
 	if m.Cites, r = board.ResolveCites(x, o.Cites); r != nil {
 		return r
 	}
@@ -82,6 +85,32 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 		r.Field, r.Got = strings.Join(append([]string{board.FieldUncounted}, found.ignored...), " "), found.flags
 	}
 	return board.Explain(r)
+}
+
+// address notes which item a message comes from, and which items it goes to.
+func address(x *state.Txn, m *boardpb.Message, o *boardpb.Post) *boardpb.Result {
+	if !x.AtLevel(state.Level4) || m.Kind != chat {
+		return nil
+	}
+	m.ToAll, m.Loop = o.ToAll, x.Command().Loop
+	for _, key := range o.ToItems {
+		l := x.Lease(key)
+		if !l.GetPosted() {
+			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: board.FieldItem}
+		}
+		m.ToItems = append(m.ToItems, state.RefOfItem(l))
+	}
+	own := x.Command().UnderItem
+	if held := x.HeldItems(m.Loop, 2); own == "" && len(held) == 1 {
+		own = held[0]
+	}
+	if l := x.Lease(own); !o.Person && state.OwnerOfAttempt(l, l.GetGeneration()) == board.Caller(x) {
+		m.FromItem = state.RefOfItem(l)
+	}
+	if parent := x.Message(m.Parent).GetMessage(); parent.GetFromItem() != nil && state.Reaches(m, parent) {
+		m.ToItems = append(m.ToItems, parent.FromItem)
+	}
+	return nil
 }
 
 // authorOf is who wrote a message. A caller may say that a person wrote it, which only takes weight

@@ -69,6 +69,7 @@ var Actions = map[string]Action{
 	"cancel-dependents": {"cancel", "$1 --dependents", onBoard, `POST /items/cancel with {"key":$1,"dependents":true}`},
 	"retry":             {"retry", "$1", onBoard, `POST /items/retry with {"key":$1,"status":"parked"}`},
 	"retry-cancelled":   {"retry", "$1 --status cancelled", onBoard, `POST /items/retry with {"key":$1,"status":"cancelled"}`},
+	"retry-dependents":  {"retry", "$1 --dependents", onBoard, `POST /items/retry with {"key":$1,"dependents":true}`},
 	"retry-done":        {"retry", "$1 --status done", onBoard, `POST /items/retry with {"key":$1,"status":"done"}`},
 	"edit":              {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
 	"edit-needs":        {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":KEYS}`},

@@ -14,6 +14,8 @@ func Steered(s client.Steered, dryRun bool) Object {
 	o.AddSet("forbidden", s.Forbidden)
 	o.AddSet("skipped", s.Skipped)
 	o.AddSet("done", s.Done)
+	o.AddSet("outdated", s.Outdated)
+	o.AddSet("outdated_keys", s.OutdatedKeys())
 	o.AddSet("dry_run", dryRun)
 	return o
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/recipient"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -22,7 +23,16 @@ func Letter(row *wirepb.ProjectRow) Object {
 			to = append(to, mention.Name)
 		}
 	}
+	if m.GetToAll() {
+		to = append(to, recipient.All)
+	}
+	for _, item := range m.GetToItems() {
+		if !slices.Contains(to, item.Key) {
+			to = append(to, item.Key)
+		}
+	}
 	o := Obj("message", m.GetSequence(), "from", m.GetAuthor().GetId(), "to", to, "text", m.GetContent())
+	o.AddSet("from_item", m.GetFromItem().GetKey())
 	o.AddSet("reply_to", m.GetParent())
 	o.AddSet("person", m.GetAuthor().GetKind() == boardpb.AuthorKind_AUTHOR_KIND_PERSON)
 	o.AddSet("superseded_by", row.GetSupersededBy())

@@ -32,11 +32,14 @@ func Mark(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 }
 
 func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown []*wirepb.ProjectRow) (*boardpb.MarkRead, error) {
-	marks, skipped := &boardpb.MarkRead{}, false
+	marks, skipped, paged := &boardpb.MarkRead{}, false, false
 	for inbox.Limit = pageRows; len(shown) > 0; {
 		page, _, err := b.Inbox(ctx, inbox)
 		if err != nil {
 			return nil, err
+		}
+		if !paged { // later pages have no further attempts that matter
+			marks.Job, marks.Held, paged = page.Job, page.Held, true
 		}
 		var number uint64
 		for _, row := range page.Rows {
@@ -53,6 +56,7 @@ func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 			break
 		}
 		inbox.After = new(max(number, shown[0].Message.Sequence-1))
+		inbox.AfterHeld = inbox.After
 	}
 	return marks, nil
 }

@@ -3,17 +3,18 @@ package httpapi
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/readmarks"
+	"raftboard/internal/recipient"
 	wirepb "raftboard/transport/pb"
 )
 
 func inboxRoutes() group {
 	return group{name: "team", about: "Messages by name, questions to a person, news, and who is there.", routes: []route{
-		{method: "POST", path: onBoard + "/inbox", id: "sendMessage", summary: "Send a message to some names, or reply to one",
+		{method: "POST", path: onBoard + "/inbox", id: "sendMessage", summary: "Send a message to names, items or all, or reply to one",
 			handler: handle(sendMessage), answer: "outcome message:int rev:int replayed?:bool absent?:[string]"},
 		{method: "GET", path: onBoard + "/inbox", id: "readInbox", summary: "Read or wait for your unread messages; this marks none as read",
 			handler: handle(readInbox), answer: "Inbox"},
@@ -28,7 +29,7 @@ func inboxRoutes() group {
 			handler: handle(listAgents), answer: "rev:int agents:[Agent] total:int"},
 	}, shapes: shapes{
 		"Inbox":      "rev:int messages:[Letter] more:int read_through:int",
-		"Letter":     "message:int from to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
+		"Letter":     "message:int from from_item? to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
 		"SentBack":   "key by",
 		"PlanChange": "key version:int author deleted?:bool",
 		"Agent": `name status items:[string] held:int paths:[string] locks:int waits_for:[string] waits_for_paths:[string] unread:int
@@ -37,13 +38,14 @@ func inboxRoutes() group {
 }
 
 func sendMessage(q *request, in *struct {
-	To      oneOrMore `json:"to" doc:"Up to 50 names. The name human reaches a person. A reply needs none."`
+	To      oneOrMore `json:"to" doc:"Up to 50 names and 50 keys of items, or all. The name human reaches a person. A reply needs none."`
 	Text    string    `json:"text" required:"true" doc:"At most 64 KiB. Everybody on the board can read it."`
 	ReplyTo uint64    `json:"reply_to" doc:"The number of the message that this one answers. Its author gets it too."`
 	Person  bool      `json:"person" doc:"A person wrote it."`
+	Item    string    `query:"item" doc:"The item that you work on. Its later attempts get the replies too."`
 	inLoop
 }) (_ jsonform.Object, err error) {
-	letter := client.Letter{To: in.To, Text: in.Text, ReplyTo: in.ReplyTo, Person: in.Person}
+	letter := client.Letter{To: in.To, Text: in.Text, ReplyTo: in.ReplyTo, Person: in.Person, Item: in.Item}
 	var res *boardpb.Result
 	if q.hasLoop(in.inLoop) {
 		err = q.withLoop(in.inLoop, func(l *client.Loop) (err error) {
@@ -60,17 +62,14 @@ func sendMessage(q *request, in *struct {
 		return nil, err
 	}
 	o := jsonform.Sent(res)
-	o.AddSet("absent", q.absent(in.To))
+	o.AddSet("absent", append(q.absent(in.To), readmarks.EndedItems(q.r.Context(), q.board, recipient.Parse(in.To).Keys)...))
 	return o, nil
 }
 
 // absent lists the recipients that have left, or that the board does not know, as after a typing mistake. The message
 // is sent by now, so a read that fails costs only this warning.
 func (q *request) absent(recipients []string) (absent []string) {
-	var names []string
-	for _, name := range recipients {
-		names = append(names, strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), "@"))) // as Send reads it
-	}
+	names := recipient.Parse(recipients).Names
 	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return name == client.Human })
 	if len(names) == 0 {
 		return nil
@@ -91,6 +90,19 @@ func (q *request) absent(recipients []string) (absent []string) {
 	return absent
 }
 
+// asJob is embedded in the input of the routes that can act on the inbox of a job.
+type asJob struct {
+	Item       string `query:"item" doc:"The item that you work on. Your inbox is then its messages, and those to your name or to all since your attempt began."`
+	Generation uint64 `query:"generation" doc:"With item: that of your attempt. The default is the latest."`
+}
+
+func (in asJob) job() *boardpb.AttemptRef {
+	if in.Item == "" {
+		return nil
+	}
+	return &boardpb.AttemptRef{Key: in.Item, Generation: in.Generation}
+}
+
 // letterPage is embedded in the input of the routes that read messages.
 type letterPage struct {
 	After  *uint64 `query:"after" doc:"Begin behind this message. An inbox begins behind its read position by default."`
@@ -109,11 +121,12 @@ func (in letterPage) read(q *request, opts client.InboxOptions) (_ jsonform.Obje
 
 func readInbox(q *request, in *struct {
 	letterPage
+	asJob
 	Name      string `query:"name" doc:"Whose inbox to read. The default is yours."`
 	AnswersTo uint64 `query:"answers_to" doc:"Instead, read what others have answered to this message."`
 	Loop      string `query:"loop" doc:"Leave out what this loop sent, for agents that share a name."`
 }) (jsonform.Object, error) {
-	return in.read(q, client.InboxOptions{Name: in.Name, AnswersTo: in.AnswersTo, Loop: in.Loop})
+	return in.read(q, client.InboxOptions{Name: in.Name, AnswersTo: in.AnswersTo, Loop: in.Loop, Job: in.job()})
 }
 
 func listQuestions(q *request, in *letterPage) (jsonform.Object, error) {
@@ -123,20 +136,30 @@ func listQuestions(q *request, in *letterPage) (jsonform.Object, error) {
 func markRead(q *request, in *struct {
 	Through    *uint64 `json:"through" doc:"The last message that you have handled. Earlier ones count as read too."`
 	ThroughRev *uint64 `json:"through_rev" doc:"The rev of the news that you have handled."`
+	asJob
 }) (jsonform.Object, error) {
 	if in.Through == nil && in.ThroughRev == nil {
 		return nil, badRequest("through", "name a message in through, or the rev of the news in through_rev", "nothing would be marked as read")
 	}
-	return written(q.board.MarkRead(q.ctx, *cmp.Or(in.Through, new(uint64)), *cmp.Or(in.ThroughRev, new(uint64))))
+	op := &boardpb.MarkRead{ThroughMessage: *cmp.Or(in.Through, new(uint64)), ThroughRev: *cmp.Or(in.ThroughRev, new(uint64))}
+	if in.Item != "" && op.ThroughMessage > 0 { // mark the inbox that a read with these parameters gets
+		page, _, err := q.board.Inbox(q.ctx, client.InboxOptions{Job: in.job(), Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		op.Job = page.Job
+	}
+	return written(q.board.Do(q.ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}}))
 }
 
 func getNews(q *request, in *struct {
 	AfterRev     *uint64 `query:"after_rev" doc:"The rev of your last answer. The default is your read position."`
 	AfterMessage *uint64 `query:"after_message" doc:"Count the messages behind this one as unread. The default is your read position."`
 	WaitMs       *millis `query:"wait_ms" doc:"How long to wait for fresh news; at most 600,000."`
+	asJob
 	inLoop
 }) (_ jsonform.Object, err error) {
-	opts := client.NewsOptions{AfterRev: in.AfterRev, AfterMessage: in.AfterMessage}
+	opts := client.NewsOptions{AfterRev: in.AfterRev, AfterMessage: in.AfterMessage, Job: in.job()}
 	if opts.Wait, err = waitTime(in.WaitMs, 0); err != nil {
 		return nil, err
 	}

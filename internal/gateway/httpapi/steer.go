@@ -42,8 +42,12 @@ func cancelItems(q *request, in *struct {
 // retryItems only ends delays if the request has no status, because that is what version 0.2.0 does.
 func retryItems(q *request, in *struct {
 	steeredItems
-	Note string `json:"note" doc:"The next claimant is told this. It needs a status."`
+	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
+	Dependents bool   `json:"dependents,omitempty" doc:"Also redo the done and held items that used a result which is or was sent back. The default status is then parked."`
 }) (jsonform.Object, error) {
+	if in.Dependents && in.Status == nil {
+		in.Status = oneOrMore{"parked"}
+	}
 	switch {
 	case in.Status == nil && (in.Note != "" || in.Keys != nil):
 		return nil, badRequest("status", addStatus, "note and keys need a status")
@@ -53,7 +57,7 @@ func retryItems(q *request, in *struct {
 		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed", "a retry cannot take stalled or retrying items")
 	}
 	o, err := in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
-		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note})
+		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note, Dependents: in.Dependents})
 	})
 	if res := endedOtherwise(err); res != nil {
 		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)
@@ -125,6 +129,9 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
+	}
+	if total.Outdated > 0 && !in.DryRun {
+		o.Add("hint", `the outdated items keep the old result; to redo them, send the same keys with "dependents":true and no status`)
 	}
 	o.AddSet("replayed", replayed || q.replay.Happened())
 	return o, nil

@@ -13,6 +13,7 @@ import (
 	"raftboard/internal/fence"
 	"raftboard/internal/modeltext"
 	"raftboard/internal/readmarks"
+	"raftboard/internal/recipient"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -26,7 +27,7 @@ const (
 )
 
 func sendTool() Tool {
-	return define("bb_send", Adds, `Send a message to agents by name, or ask a person with to ["human"]. With wait, it returns the answer. `+
+	return define("bb_send", Adds, `Send a message to agents by name, to whoever works on an item by its key, or to "all", or ask a person with to ["human"]. With wait, it returns the answer. `+
 		"Everybody can read it.",
 		1, []param{{"text", aString, ""}, {"to", aList, ""}, {"reply_to", anInteger, "a message's number"}, {"wait", aWait, ""}}, sendMessage)
 }
@@ -48,20 +49,18 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 	if len(in.To) == 0 && in.ReplyTo <= 0 {
 		return nil, badInput("the message is for nobody: give to, or reply_to; bb_claims shows who is here")
 	}
-	for i, name := range in.To {
-		in.To[i] = strings.ToLower(strings.TrimPrefix(name, "@"))
-	}
-	if slices.Contains(in.To, client.Human) && strings.TrimSpace(in.Text) != "" {
+	to := recipient.Parse(in.To)
+	if slices.Contains(to.Names, client.Human) && strings.TrimSpace(in.Text) != "" {
 		in.Text = a.withItem(in.Text)
 	}
 	var res *boardpb.Result
-	var absent []string
+	var absent, ended []string
 	err := a.write(ctx, func(keyed context.Context, w writer) error {
 		return a.all(func() (err error) {
-			res, err = w.Send(keyed, client.Letter{To: in.To, Text: in.Text, ReplyTo: uint64(max(in.ReplyTo, 0))})
+			res, err = w.Send(keyed, client.Letter{To: in.To, Text: in.Text, ReplyTo: uint64(max(in.ReplyTo, 0)), Item: a.job().GetKey()})
 			return err
 		}, func() error {
-			absent = a.absent(ctx, in.To)
+			absent, ended = a.absent(ctx, to.Names), readmarks.EndedItems(ctx, a.board(), to.Keys)
 			return nil
 		})
 	})
@@ -73,9 +72,12 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 	if len(absent) > 0 {
 		out.add("Nobody called %s is here now, so the message waits in that inbox. To see who is here, call bb_claims.", strings.Join(absent, " or "))
 	}
+	if len(ended) > 0 {
+		out.add("Nobody works on %s any more, so the message waits until you call bb_steer with the action retry.", strings.Join(ended, " or "))
+	}
 	if in.Wait > 0 {
 		out = append(out, a.awaitAnswers(ctx, res.Version, in.Wait.wait())...)
-	} else if slices.Contains(in.To, client.Human) {
+	} else if slices.Contains(to.Names, client.Human) {
 		out.add("To wait for the answer, call bb_inbox with wait.")
 	}
 	seen.Text = out.String()
@@ -114,7 +116,7 @@ func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Dura
 // unread chooses the messages that this session has not read.
 func (a *Agent) unread(ctx context.Context) client.InboxOptions {
 	at := a.newsOptions(ctx)
-	return client.InboxOptions{After: at.AfterMessage, ReadAhead: at.ReadAhead, Loop: at.Loop, Limit: inboxRows}
+	return client.InboxOptions{After: at.AfterMessage, ReadAhead: at.ReadAhead, Loop: at.Loop, Job: at.Job, HeldBy: at.HeldBy, Limit: inboxRows}
 }
 
 const notMarked = "The board did not mark these as read, so they will come again."
@@ -141,9 +143,9 @@ func (a *Agent) awaitInbox(ctx context.Context, opts client.InboxOptions) (*wire
 	return page, err
 }
 
-// markRead moves the session's position, and that of its name on the board.
-func (a *Agent) markRead(ctx context.Context, through uint64) error {
-	_, err := a.board().MarkRead(ctx, through, 0)
+// markRead moves the session's position, and those of its name and items on the board.
+func (a *Agent) markRead(ctx context.Context, page *wirepb.InboxAnswer, through uint64) error {
+	_, err := a.board().MarkPageRead(ctx, page, through)
 	if a.Listener != nil {
 		a.Listener.read(through, nil, err == nil)
 		return nil
@@ -183,7 +185,7 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 		return in.showPart(page.Rows[0])
 	}
 	out := lines{modeltext.Fence(text), "To answer, call bb_send with reply_to."}
-	switch err := a.markRead(ctx, page.Rows[whole-1].Message.Sequence); {
+	switch err := a.markRead(ctx, page, page.Rows[whole-1].Message.Sequence); {
 	case errors.Is(err, client.ErrNotActive):
 		return nil, err
 	case err != nil:

@@ -115,7 +115,9 @@ func keepsNoPosition(err error) bool {
 
 func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
 	opts = a.Listener.positions()
-	opts.Loop = a.loopID(ctx)
+	if opts.Loop, opts.Job = a.loopID(ctx), a.job(); opts.Job == nil {
+		opts.HeldBy = opts.Loop
+	}
 	return opts
 }
 

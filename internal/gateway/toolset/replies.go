@@ -7,11 +7,20 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
 // Several sessions may share a name, as all agents of one worker do. This file keeps their conversations apart.
+
+// job is the attempt that a worker started the agent for, or nil.
+func (a *Agent) job() *boardpb.AttemptRef {
+	if a.Item == nil {
+		return nil
+	}
+	return &boardpb.AttemptRef{Key: a.Item.Key, Generation: a.Item.Generation}
+}
 
 // withItem names the agent's item in a question, because its name may not tell a person who asks.
 func (a *Agent) withItem(text string) string {
@@ -34,9 +43,12 @@ func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectR
 			return err
 		}
 		parent, whose := cited.GetRow().GetMessage(), ""
-		if loop != "" && parent.GetLoop() == loop {
+		switch own := loop != "" && parent.GetLoop() == loop; {
+		case own && (a.Item == nil || parent.FromItem == nil): // a worker's loop outlasts its agents
 			return nil
-		} else if loop != "" {
+		case parent.GetFromItem() != nil:
+			whose = ", which was sent during the work on " + parent.FromItem.Key
+		case loop != "":
 			whose = ", which this session did not send"
 		}
 		rows[i] = proto.CloneOf(row)

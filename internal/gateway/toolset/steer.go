@@ -21,7 +21,7 @@ func steerTool() Tool {
 			{"action", oneOf("cancel", "retry", "edit", "open", "finish", "pause", "resume", "invalidate"), ""},
 			{"keys", aList, "or one pattern, such as claims/*"},
 			{"note", aString, "why, with cancel, retry or invalidate"},
-			{"dependents", aFlag, "also cancel the items that need them"},
+			{"dependents", aFlag, "also cancel or redo the items that need them"},
 			{"status", aString, "only items of this status"},
 			{"text", aString, ""},
 			{"needs", aList, ""},
@@ -51,8 +51,8 @@ func (in steerInput) check() error {
 		return badInput("a pattern must stand alone in keys, and a queue is one pattern")
 	case in.edits() && in.Action != "edit":
 		return badInput("text, needs, after, priority and for go only with the action edit; %s takes its reason in note", in.Action)
-	case in.withDependents() && in.Action != "cancel":
-		return badInput("dependents goes only with the action cancel")
+	case in.withDependents() && in.Action != "cancel" && in.Action != "retry":
+		return badInput("dependents goes only with the action cancel or retry")
 	case in.Status != "" && in.ofQueue():
 		return badInput("the action %s takes no status", in.Action)
 	}
@@ -112,7 +112,7 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 		n, err = a.board().Cancel(keyed, items, client.CancelOptions{Reason: in.Note, Dependents: in.withDependents()})
 		did = "cancelled " + counted(n.Changed, "item")
 	case "retry":
-		n, err = a.board().Retry(keyed, items, client.RetryOptions{Note: in.Note})
+		n, err = a.board().Retry(keyed, items, client.RetryOptions{Note: in.Note, Dependents: in.withDependents()})
 		did = "sent " + counted(n.Changed, "item") + " back to the queue"
 	case "edit":
 		changes, fields, bad := in.changes()
@@ -171,12 +171,18 @@ func unless[T any](blank bool, value *T) *T {
 
 // describeSteering says what a cancel, a retry or an edit did besides, and what it left undone.
 func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.Steered) (out lines) {
-	if n.Dependents > 0 {
+	if keys := n.OutdatedKeys(); n.Outdated > 0 {
+		out.add("The old result stays in %s: %s. To redo those too, call bb_steer again with dependents true and status parked.",
+			counted(n.Outdated, "done or held dependent"), someOf(keys, len(keys), n.Outdated-uint64(len(keys))))
+	}
+	if n.Dependents > 0 && in.Action == "retry" {
+		out.add("It also sent back %s.", counted(n.Dependents, "dependent"))
+	} else if n.Dependents > 0 {
 		out.add("It also cancelled %s.", counted(n.Dependents, "dependent"))
 	}
 	passed := n.Forbidden + n.Skipped
 	switch {
-	case n.Held > 0 && in.Action == "cancel":
+	case n.Held > 0 && in.Action != "edit":
 		out.add("It ended %s with their locks. A holder hears of it at its next tool call, and may edit files until then.", counted(n.Held, "lease"))
 	case n.Held > 0:
 		passed += n.Held
@@ -193,7 +199,7 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 		out.add("It skipped %s that lost the input or a prerequisite, or would be in a cycle. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
 	}
 	switch reached := n.Changed + passed; {
-	case reached == 0 && n.Dependents > 0: // the selected items were cancelled already
+	case reached == 0 && n.Dependents > 0: // the selected items were cancelled or sent back already
 	case reached == 0 && in.Action == "retry" && in.Status == "" && isPattern(in.Keys[0]):
 		out.add("No parked item matched. For done or cancelled ones, call bb_steer with that status, or with their keys.")
 	case reached == 0:

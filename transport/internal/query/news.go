@@ -19,19 +19,17 @@ const (
 // news is what one caller should hear of. It follows from records and not from events, so its cost does not
 // depend on how long ago the caller last asked. It does look at every key below plan/.
 type news struct {
-	b                      *state.Board
-	name, loop             string
-	afterMessage, afterRev uint64
-	readAhead              []uint64
-	wholeBoard             bool // the caller's credential is not limited to some keys
+	b          *state.Board
+	name, loop string
+	afterRev   uint64
+	inbox      *transcript.Reader
+	wholeBoard bool // the caller's credential is not limited to some keys
 }
 
 func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
-	n.afterMessage, n.afterRev = b.ReadPositions(n.name)
-	if n.readAhead = b.ReadAhead(n.name); q.AfterMessage != nil {
-		n.afterMessage, n.readAhead = *q.AfterMessage, q.ReadAhead
-	}
+	_, n.afterRev = b.ReadPositions(n.name)
+	n.inbox = transcript.InboxQuery{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy}.Reader(b)
 	if q.AfterRev != nil {
 		n.afterRev = *q.AfterRev
 	}
@@ -39,11 +37,11 @@ func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 }
 
 func (n news) answer() *wirepb.NewsAnswer {
-	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.afterMessage, ReadAhead: n.readAhead}
+	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.inbox.After, ReadAhead: n.inbox.Ahead}
 	if !n.wholeBoard {
 		return out
 	}
-	transcript.InboxQuery{Name: n.name, After: &n.afterMessage, ReadAhead: &n.readAhead, Loop: n.loop}.Each(n.b, func(p *boardpb.Posted) bool {
+	n.inbox.Each(func(p *boardpb.Posted) bool {
 		if from := p.Message.Author.GetId(); len(out.Senders) < sendersNamed && !slices.Contains(out.Senders, from) {
 			out.Senders = append(out.Senders, from)
 		}
@@ -74,12 +72,7 @@ func (n news) isFresh() bool {
 	if fresh || !n.wholeBoard {
 		return fresh
 	}
-	n.b.InboxNewestFirst(n.name, func(p *boardpb.Posted) bool {
-		m := p.Message
-		isNew := m.Rev > n.afterRev && m.Sequence > n.afterMessage
-		fresh = isNew && !slices.Contains(n.readAhead, m.Sequence) && transcript.IsForSession(n.b, p, n.name, n.loop)
-		return isNew && !fresh
-	})
+	fresh = n.inbox.AnyAfterRev(n.afterRev)
 	n.sentBack(func(string) bool { fresh = true; return false })
 	if !fresh {
 		n.planChanges(func(*boardpb.Entry) bool { fresh = true; return false })

@@ -23,7 +23,7 @@ func readLocks(b *state.Board, q *wirepb.LocksQuery, answer *wirepb.ReadResponse
 
 func inboxQuery(actor *boardpb.Actor, q *wirepb.InboxQuery) transcript.InboxQuery {
 	return transcript.InboxQuery{Name: cmp.Or(q.Name, state.Principal(actor)), After: q.After, Limit: q.Limit, AnswersTo: q.AnswersTo,
-		Questions: q.Questions, Loop: q.Loop, ReadAhead: &q.ReadAhead}
+		Questions: q.Questions, Loop: q.Loop, ReadAhead: &q.ReadAhead, Job: q.Job, HeldBy: q.HeldBy, AfterHeld: q.AfterHeld}
 }
 
 // checkReadAhead bounds a list that every message of an inbox is looked up in.
@@ -40,8 +40,8 @@ func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery,
 		return refused
 	}
 	rows, more := transcript.Inbox(b, q)
-	out := &wirepb.InboxAnswer{More: more}
-	out.ReadThrough, _ = b.ReadPositions(q.Name)
+	reader := q.Reader(b)
+	out := &wirepb.InboxAnswer{More: more, ReadThrough: reader.Position, Job: reader.Job, Held: reader.Held}
 	for _, row := range rows {
 		one := projected(row)
 		one.Sidecar = row.Posted.Sidecar

@@ -3,11 +3,12 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Self
+from typing import Protocol, Self
 
 from ._client import Client
+from ._config import setting
 from ._engine import log, now
-from ._errors import Error, RateLimited, Unavailable, needs_new_node
+from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node, needs_new_node
 from ._records import Object, Record, Result, millis
 from ._session import Request, get, post
 from ._watch import POLL_TIME
@@ -17,7 +18,7 @@ MAX_AGENTS = 1000  # Of one answer.
 
 @dataclass(frozen=True, kw_only=True)
 class Sent(Record):
-    """A message that was sent. `absent` names the recipients that have left, or that the board does not know."""
+    """A message that was sent. `absent` names the recipients that have left or ended, or that the board does not know."""
 
     message: int
     absent: list[str] = field(default_factory=list, hash=False)
@@ -34,6 +35,7 @@ class Message(Record):
     at: str
     reply_to: int = 0
     person: bool = False
+    from_item: str = ""  # The item that its sender worked on.
 
     @classmethod
     def parse(cls, members: Object) -> Self:
@@ -79,6 +81,24 @@ class Agent(Record):
     last_seen: str = ""
 
 
+class _Attempt(Protocol):
+    """A lease of either client."""
+
+    @property
+    def key(self) -> str: ...
+
+    @property
+    def generation(self) -> int: ...
+
+
+def _job(lease: _Attempt | None) -> Object:
+    """The query for the inbox of a lease's attempt, or of the one that `raftboard work` started this process for."""
+    if lease is not None:
+        return {"item": lease.key, "generation": lease.generation}
+    key = setting(None, "KEY") or setting(None, "BATCH_ITEM")
+    return {"item": key, "generation": setting(None, "GENERATION") or None} if key else {}
+
+
 def _check_wait(wait: float) -> None:
     if not wait >= 0:
         raise ValueError("wait must be 0 or more seconds")
@@ -92,10 +112,15 @@ class InboxCalls(Client):
         *,
         reply_to: int | None = None,
         person: bool = False,
+        lease: _Attempt | None = None,
         idempotency_key: str | None = None,
     ) -> Sent:
-        """Put a message into the inbox of one name or several. "human" reaches a person. Messages are not private."""
+        """Send a message to names, to the keys of items, or to "all". "human" reaches a person. It is not private.
+
+        With `lease`, and under `raftboard work`, replies also reach the later attempts at that item.
+        """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
+        request = replace(request, query={"item": _job(lease).get("item")})
         with needs_new_node():
             sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
         if sent.absent:
@@ -108,13 +133,15 @@ class InboxCalls(Client):
         """Answer the message with this number. Its author gets the answer. Only `person` closes a question."""
         return await self.send((), text, reply_to=message, person=person, idempotency_key=idempotency_key)
 
-    async def ask(self, to: str | Sequence[str], text: str, *, wait: float = 600) -> Message | None:
+    async def ask(
+        self, to: str | Sequence[str], text: str, *, wait: float = 600, lease: _Attempt | None = None
+    ) -> Message | None:
         """Send a message and return the first answer, or None after `wait` seconds.
 
         An answer also arrives in your inbox, so one that comes too late is not lost.
         """
         _check_wait(wait)
-        sent = await self.send(to, text)
+        sent = await self.send(to, text, lease=lease)
         page = await self._poll("inbox", {"answers_to": sent.message, "limit": 1}, wait, _has_messages)
         return Message.parse(page["messages"][0]) if page["messages"] else None
 
@@ -127,7 +154,13 @@ class InboxCalls(Client):
         return self._messages("questions", {}, wait)
 
     async def inbox(
-        self, *, wait: float = 0, peek: bool = False, after: int | None = None, of: str | None = None
+        self,
+        *,
+        wait: float = 0,
+        peek: bool = False,
+        after: int | None = None,
+        of: str | None = None,
+        lease: _Attempt | None = None,
     ) -> AsyncIterator[Message]:
         """Iterate over your unread messages, the oldest first, until `wait` seconds pass without another.
 
@@ -136,24 +169,29 @@ class InboxCalls(Client):
 
         `peek` marks nothing. Nor does `after`, which begins behind that message whether it was read or
         not, or `of`, which reads the inbox of another name.
+
+        With `lease`, and under `raftboard work`, the inbox has all messages to that item, and those to your
+        name or to all since the attempt began. `mark_read` and `news` take the same argument.
         """
-        async for message in self._messages("inbox", {"after": after, "name": of}, wait):
+        whose = _job(lease) if of is None else {"name": of}
+        async for message in self._messages("inbox", {"after": after} | whose, wait):
             yield message
             if not peek and after is None and of is None:
-                await self.mark_read(message.number)
+                await self.mark_read(message.number, lease=lease)
 
-    async def mark_read(self, through: int = 0, *, news: int = 0) -> Result:
+    async def mark_read(self, through: int = 0, *, news: int = 0, lease: _Attempt | None = None) -> Result:
         """Mark your messages as read up to the number `through`, or your news up to the revision `news`."""
+        request = replace(post("inbox/read", through=through, through_rev=news), query=_job(lease))
         with needs_new_node():
-            return Result.parse(await self._accepted(post("inbox/read", through=through, through_rev=news)))
+            return Result.parse(await self._accepted(request))
 
-    async def news(self, *, wait: float = 0, peek: bool = False) -> News:
+    async def news(self, *, wait: float = 0, peek: bool = False, lease: _Attempt | None = None) -> News:
         """Return what has happened since the last call under your name, and wait if nothing has.
 
         With `peek`, the news stays fresh until you call `mark_read(news=news.rev)`.
         """
         _check_wait(wait)
-        news = News.parse(await self._poll("news", {}, wait, lambda answer: answer["fresh"]))
+        news = News.parse(await self._poll("news", _job(lease), wait, lambda answer: answer["fresh"]))
         if news and not peek:
             await self.mark_read(news=news.rev)
         return news
@@ -166,8 +204,17 @@ class InboxCalls(Client):
             log.warning("who lists the %d of %d agents that were seen last", len(answer["agents"]), answer["total"])
         return [Agent.parse(row) for row in answer["agents"]]
 
+    async def _send_as_job(self, request: Request) -> Object:
+        try:
+            return await self._send(request)
+        except Error as error:
+            if not request.query.get("item") or not is_unknown_to_node(error):
+                raise
+        # An older node has only the inboxes of names.
+        return await self._send(replace(request, query={**request.query, "item": None, "generation": None}))
+
     async def _accepted(self, request: Request) -> Object:
-        answer = await self._send(request)
+        answer = await self._send_as_job(request)
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
         return answer
@@ -184,9 +231,10 @@ class InboxCalls(Client):
         deadline = now() + wait
         while True:
             step = max(0, min(POLL_TIME, deadline - now()))
+            request = Request("GET", path, query=query | {"wait_ms": millis(step)}, wait=step)
             try:
                 with needs_new_node():
-                    answer = await self._send(Request("GET", path, query=query | {"wait_ms": millis(step)}, wait=step))
+                    answer = await self._send_as_job(request)
             except (Unavailable, RateLimited) as error:
                 if now() >= deadline:
                     raise

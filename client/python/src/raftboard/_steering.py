@@ -1,7 +1,7 @@
 """Cancelling, retrying and editing items."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ._backlog import key_list
@@ -20,7 +20,7 @@ _UNCHANGED: Any = ...  # None is a value.
 class Steered(Record):
     """What `cancel`, `retry` or `edit` did. It is false if selected items had to stay as they are.
 
-    `dependents` were cancelled along with the `changed` items. `held` counts the leases that a cancel
+    `dependents` were cancelled or redone along with the `changed` items. `held` counts the leases that this
     ended, or the items that an edit left alone. You may not change the `forbidden` items, and a retry
     `skipped` those that have lost their input or a prerequisite, or would wait for themselves.
     """
@@ -31,6 +31,8 @@ class Steered(Record):
     forbidden: int = 0
     skipped: int = 0
     done: int = 0  # Changed items that an edit found done. They keep their results until you retry them.
+    outdated: int = 0  # Done and held items that keep a result which a retry sent back.
+    outdated_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     dry_run: bool = False
     left_alone: int = 0  # The sum of those that make it false.
 
@@ -64,15 +66,18 @@ class SteeringCalls(Client):
         *,
         status: str | Sequence[str] | None = "parked",
         note: str = "",
+        dependents: bool = False,
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Steered:
         """Put parked items back into the queue, or those whose `status` is cancelled, done or delayed.
 
-        The next claimant finds the note and the earlier result in `lease.retried`. See `cancel` for the rest.
+        The next claimant finds the note and the earlier result in `lease.retried`. `dependents` also redoes the done
+        and held items that used a result of these which is or was sent back. See `cancel` for the rest.
         """
         status = "parked" if status is None else status  # Without a status, the route only ends delays.
-        return await self._steer("retry", items, status, dry_run, idempotency_key, given(note=note or None))
+        body = given(note=note or None, dependents=dependents or None)
+        return await self._steer("retry", items, status, dry_run, idempotency_key, body)
 
     async def edit(
         self,
@@ -122,7 +127,8 @@ class SteeringCalls(Client):
             return Steered.parse({"changed": 0, "dry_run": dry_run})
         statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
-        with needs_new_node():
+        redoes = verb == "retry" and "dependents" in body
+        with needs_new_node("0.4.0", "feature level 4") if redoes else needs_new_node():
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
@@ -140,6 +146,9 @@ class SteeringCalls(Client):
             if steered.done:
                 again = 'they keep their results, so run them again with board.retry(status="done")'
                 log.warning("edit found %d of the items of %s done already: %s", steered.done, selected, again)
+            if steered.outdated:
+                redo = "to redo them, call retry again with dependents=True and no status"
+                log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
             if steered and not (steered.changed or steered.dependents):
                 log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
         return steered

@@ -26,12 +26,7 @@ raftboard cancel 'claims/old-*' --reason "wrong model" --dependents`},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
 				return b.Cancel(ctx, items, opts)
 			},
-			remarks: func(s selection, total client.Steered) string {
-				if total.Held == 0 {
-					return ""
-				}
-				return fmt.Sprintf("; that %s %s", s.tense("stopped", "would stop"), cli.CountOf(total.Held, "running item"))
-			},
+			remarks: stoppedItems,
 			instead: func(key string, status boardpb.ItemStatus) string {
 				if status != done {
 					return ""
@@ -46,6 +41,13 @@ raftboard cancel 'claims/old-*' --reason "wrong model" --dependents`},
 	c.Flags().StringVar(&opts.Reason, "reason", "", "record this reason on the items, and tell it to their workers")
 	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also cancel the items that need them, directly or through others")
 	return c
+}
+
+func stoppedItems(s selection, total client.Steered) string {
+	if total.Held == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; that %s %s", s.tense("stopped", "would stop"), cli.CountOf(total.Held, "running item"))
 }
 
 // maxCounted bounds the items that noteStuck may make the board walk through. A dry run with dependents is a single

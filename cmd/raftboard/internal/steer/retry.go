@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -16,6 +17,9 @@ func (a *app) retryCommand() *cobra.Command {
 	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled or done items back in the queue",
 		Long: `The items get all their attempts again, and prerequisites go first. The next claimant gets the note,
 and the earlier result of an item that was done. --status delayed ends the items' delays.
+
+Done and running items that used a result which is sent back keep it, and retry names them.
+--dependents redoes them, and what used theirs in turn. To do that later, leave out --status done.
 
 ` + whoMay,
 		Example: `raftboard post claims/fetch 1
@@ -26,7 +30,13 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
 				return b.Retry(ctx, items, opts)
 			},
-			belowLevel3: a.retryOneByOne,
+			remarks: stoppedItems, afterwards: a.noteOutdated,
+			belowLevel3: func(s selection) string {
+				if opts.Dependents {
+					return ""
+				}
+				return a.retryOneByOne(s)
+			},
 			instead: func(key string, status boardpb.ItemStatus) string {
 				if !slices.Contains(statuses{ready, blocked, held}, status) {
 					return ""
@@ -34,7 +44,22 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 				return a.console.Hint("it has not ended, so it needs no retry; {why $key} shows what it waits for", key)
 			}}, nil)
 	c.Flags().StringVar(&opts.Note, "note", "", "give this note to whoever claims the items next")
+	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also redo the done and running items that used a result which is or was sent back")
 	return c
+}
+
+// noteOutdated names the items that keep a result which the retry has sent back.
+func (a *app) noteOutdated(_ context.Context, _ *client.Board, s selection, total client.Steered) {
+	if total.Outdated == 0 {
+		return
+	}
+	a.console.Warn("note: the old result %s in %s: %s", s.tense("stays", "would stay"), cli.CountOf(total.Outdated, "done or running dependent"),
+		board.SomeOf(total.OutdatedKeys(), total.Outdated))
+	if s.DryRun {
+		a.console.Warn("hint: --dependents redoes those too")
+	} else {
+		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
+	}
 }
 
 // retryOneByOne is for those whom a hint has led to retry, although their cluster only has unpark and reopen.

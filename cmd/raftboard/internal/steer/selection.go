@@ -221,6 +221,11 @@ func (a *app) explainNothing(ctx context.Context, b *client.Board, act action, s
 		a.console.Suggest("note: no item matches {word $pattern}\nhint: {queue-list} shows where there are items", s.Pattern)
 	case s.isKey() && holds == "1 "+act.past:
 		a.console.Warn("note: %s is %s already", s.Pattern, act.past)
+	case s.isKey() && act.verb == "retry": // only --dependents takes a key of any status
+		a.console.Warn("note: no item keeps an earlier result of %s", s.Pattern)
+		if others := act.others.present(counts); len(others) > 0 {
+			a.console.Warn("hint: to retry the item itself, repeat the command with --status %v", others)
+		}
 	case len(wanted.present(counts)) > 0 || s.isKey():
 		a.console.Suggest("note: there was nothing to $verb, although {word $pattern} has $holds", act.verb, s.Pattern, holds)
 		if act.verb == "edit" {

@@ -33,7 +33,10 @@ func (a *app) inboxCommand() *cobra.Command {
 		Long: `Your inbox holds the messages that mention your name, and the replies to your messages. inbox prints
 the unread ones, the oldest first, and then marks them as read. It marks nothing if its output
 is closed early, nor with --peek, --all, --after, --of, --questions or -o name. It exits with 124 if
---wait runs out.`,
+--wait runs out.
+
+In a job, it holds all messages to the job's item, and those to your name or to all since the
+attempt began. With --loop, it also holds those to the items of that loop.`,
 		Example: `raftboard send bob 'The API is merged.' --as ada
 raftboard inbox --wait 5m --as bob
 raftboard inbox --questions`,
@@ -71,11 +74,17 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if err != nil {
 		return err
 	}
+	if own := a.ownInbox(); f.Name == "" && !f.Questions {
+		f.Job, f.HeldBy, f.AfterHeld = own.Job, own.HeldBy, f.After
+	}
 	atOnce := f.InboxOptions
 	atOnce.Wait = 0 // a wait outlasts an outage only once a node has answered, so that a wrong address fails at once
 	got, rev, err := readInbox(ctx, b, atOnce)
 	if err == nil && len(got.GetRows()) == 0 && f.Wait > 0 {
 		got, rev, err = readInbox(ctx, b, f.InboxOptions)
+	}
+	if err == nil && !a.console.Out.Machine() {
+		err = quoteQuestions(ctx, b, got.Rows)
 	}
 	if err != nil {
 		return cli.Refused(err)
@@ -106,7 +115,7 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 		next, err = fmt.Sprintf("continue with --after %d", last), a.console.Out.Print(view)
 	} else {
 		err = a.deliver(view, func() error {
-			_, err := cli.Settled(b.MarkRead(ctx, last, 0))
+			_, err := cli.Settled(b.MarkPageRead(ctx, got, last))
 			return err
 		})
 	}
@@ -136,10 +145,13 @@ func readInbox(ctx context.Context, b *client.Board, opts client.InboxOptions) (
 			return nil, 0, err
 		}
 		all.Rows, all.More, all.ReadThrough = append(all.Rows, page.GetRows()...), page.GetMore(), page.GetReadThrough()
-		if all.More == 0 || len(page.GetRows()) == 0 || uint32(len(all.Rows)) >= limit {
+		all.Job, all.Held = page.GetJob(), page.GetHeld()
+		// Held items have positions of their own, which one number cannot continue.
+		if all.More == 0 || len(all.Held) > 0 || len(page.GetRows()) == 0 || uint32(len(all.Rows)) >= limit {
 			return all, read.Rev, nil
 		}
 		opts.After, opts.Wait = new(numberOf(all.Rows[len(all.Rows)-1])), 0
+		opts.AfterHeld = opts.After
 	}
 }
 
@@ -172,6 +184,9 @@ func heading(row *wirepb.ProjectRow, gone []string) string {
 	}
 	if slices.Contains(gone, m.GetAuthor().GetId()) {
 		text += " (gone)"
+	}
+	if m.GetFromItem() != nil {
+		text += ", working on " + m.FromItem.Key
 	}
 	if m.GetParent() > 0 {
 		text += fmt.Sprintf(", in reply to %d", m.GetParent())

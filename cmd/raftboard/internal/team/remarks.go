@@ -7,6 +7,8 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/readmarks"
+	"raftboard/internal/recipient"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -34,17 +36,24 @@ func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client
 	if a.g.Quiet {
 		return func() {}
 	}
-	question, recipients, reaches := openQuestion(ctx, b, letter.ReplyTo), slices.Clone(letter.To), false
+	question, recipients, reaches := openQuestion(ctx, b, letter.ReplyTo), recipient.Parse(letter.To).Names, false
 	if question != nil {
 		me, _ := a.remote.Me(ctx)
 		reaches = letter.Person || state.Reaches(&boardpb.Message{Kind: boardpb.MessageKind_MESSAGE_KIND_CHAT, Loop: loop,
 			Author: &boardpb.Author{Id: me, Kind: boardpb.AuthorKind_AUTHOR_KIND_AGENT}}, question)
 	}
-	if reaches {
+	keys := recipient.Parse(letter.To).Keys
+	if item := question.GetFromItem(); reaches && item != nil {
+		keys = append(keys, item.Key)
+	} else if reaches {
 		recipients = append(recipients, question.GetAuthor().GetId())
 	}
 	missing := absent(ctx, b, recipients)
+	ended := readmarks.EndedItems(ctx, b, keys)
 	return func() {
+		for _, key := range ended {
+			a.console.Suggest("note: $key has ended, so the message waits until it is retried; see {why $key}", key)
+		}
 		for _, name := range missing { // the board accepts a mistyped name
 			a.console.Suggest("note: nobody called $name is here now, so the message waits in that inbox; {who} lists the names", name)
 		}

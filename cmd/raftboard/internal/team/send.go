@@ -23,10 +23,13 @@ func (a *app) sendCommand() *cobra.Command {
 	var letter client.Letter
 	var wait time.Duration
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "send NAME TEXT", Short: "Send a message to an agent, or ask a person",
+	c = cli.Leaf(cli.Verb{Use: "send NAME TEXT", Short: "Send a message to an agent, an item or all, or ask a person",
 		Long: `NAME may be several names with commas between them, and the name human reaches a person. A reply
 needs no NAME. The TEXT - stands for standard input. Messages are part of the transcript, so they
 are not private.
+
+The key of an item in place of NAME reaches whoever works on it, now and in later attempts. So does a
+reply to what a job has sent. The name all reaches everybody but the jobs that start later.
 
 With --wait, send prints the answer, or exits with 124 if none comes in time. A later answer arrives
 in your inbox. A question to human stays open until a reply has --person.`,
@@ -46,9 +49,7 @@ raftboard send human 'May I drop the old table?' --as bob`,
 			case len(args) == 1 && letter.ReplyTo == 0:
 				return exitcode.Usagef(a.console.Hint("{send NAME}"), "send needs a NAME and a TEXT, or --reply-to and a TEXT")
 			case len(args) == 2:
-				for name := range strings.SplitSeq(args[0], ",") {
-					letter.To = append(letter.To, strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), "@")))
-				}
+				letter.To = strings.Split(args[0], ",")
 			}
 			if letter.Text, err = cli.ReadText(args[len(args)-1:], "", a.console.In.Text); err != nil {
 				return err
@@ -72,6 +73,7 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 	if err != nil {
 		return err
 	}
+	letter.Item = a.ownInbox().Job.GetKey()
 	send, loopID := b.Send, a.g.Loop
 	if a.g.Loop != "" {
 		send = b.AttachLoop(a.g.Loop).Send
@@ -125,7 +127,7 @@ func (a *app) markAnswers(ctx context.Context, b *client.Board, answers []*wirep
 	if a.console.Out.Form == render.FormName {
 		return nil
 	}
-	_, err := readmarks.Mark(ctx, b, client.InboxOptions{}, answers)
+	_, err := readmarks.Mark(ctx, b, a.ownInbox(), answers)
 	if errors.Is(err, client.ErrPresentSetOverflow) {
 		a.console.Suggest("note: the answer stays unread, because too many were read ahead of an earlier message; {inbox} shows them")
 		return nil

@@ -1,0 +1,136 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An item has an inbox too. Each attempt reads it from the start, because it knows nothing of what earlier ones were
+// told. Its read position is a watermark with the key in the place of the desk, and the generation in that of the thread.
+
+const (
+	attemptReader = "@attempt"
+	itemOrders    = "i"
+)
+
+// An Address names the messages to one name, to one item or to all.
+type Address string
+
+// AddressOfAll has the messages to everybody.
+const AddressOfAll Address = "*"
+
+// AddressOfName has the messages that mention a name or reply to it.
+func AddressOfName(name string) Address { return Address(inboxOrder(name)) }
+
+// AddressOfItem has the messages to an item.
+func AddressOfItem(item *boardpb.ItemRef) Address {
+	return Address(itemOrders + item.Key + "\x00" + numberKey(item.PostedPos))
+}
+
+// RefOfItem names an item in a way that a later one under its key does not match.
+func RefOfItem(l *boardpb.Lease) *boardpb.ItemRef {
+	return &boardpb.ItemRef{Key: strings.Clone(l.Key), PostedPos: l.PostedPos}
+}
+
+// NextMessageTo is the first message to an address behind another message, or nil.
+func (b *Board) NextMessageTo(to Address, after uint64) (next *boardpb.Posted) {
+	b.forward(string(to), after, func(p *boardpb.Posted) bool { next = p; return false })
+	return next
+}
+
+// NewestMessagesTo calls each for the messages to an address, the newest first.
+func (b *Board) NewestMessagesTo(to Address, each func(*boardpb.Posted) bool) {
+	b.back(string(to), 0, each)
+}
+
+// HasItemMessages tells whether anybody has written to an item.
+func (b *Board) HasItemMessages() bool {
+	return treesOf(b).said != nil && anyWithPrefix(treesOf(b).said, itemOrders)
+}
+
+// OwnerOfAttempt is who made an attempt at an item, or "" if the item, which may be nil, does not list it.
+func OwnerOfAttempt(l *boardpb.Lease, generation uint64) string {
+	if !l.GetPosted() {
+		return ""
+	}
+	if isHeld(l) && l.Generation == generation {
+		return l.Owner
+	}
+	if i := slices.IndexFunc(l.Previous, func(p *boardpb.Previous) bool { return p.Generation == generation }); i >= 0 {
+		return l.Previous[i].Owner
+	}
+	return ""
+}
+
+// SinceGrant tells whether a moment came after the latest grant of an item. Wall time decides, because a restore keeps
+// its order, and board time while wall time stands still.
+func SinceGrant(l *boardpb.Lease, wallMs, tMs int64) bool {
+	return wallMs > l.AcquiredWallMs || wallMs == l.AcquiredWallMs && tMs > l.AcquiredTMs
+}
+
+// SentSinceGrant is SinceGrant for a message, whose rev also tells within one millisecond.
+func SentSinceGrant(l *boardpb.Lease, m *boardpb.Message) bool {
+	return m.Rev > l.Rev || SinceGrant(l, m.WallMs, m.TMs)
+}
+
+// AttemptPosition is how far the latest attempt at an item has read, or nil.
+func (b *Board) AttemptPosition(l *boardpb.Lease) *boardpb.Watermark {
+	w, _ := watermarkTable.in(b.published).get(watermarkKey(attemptReader, l.Key, l.Generation), b.at)
+	return w
+}
+
+// AttemptPositionWith is what that position becomes if the attempt reads through one message, and reads some others.
+func (x *Txn) AttemptPositionWith(a *boardpb.AttemptRef, through uint64, others []uint64) (_ *boardpb.Watermark, isNew bool) {
+	old := x.Watermark(attemptReader, a.Key, a.Generation)
+	return &boardpb.Watermark{Principal: attemptReader, Desk: a.Key, Thread: a.Generation, Sequence: max(through, old.GetSequence()),
+		PresentAbove: readAheadWith(old, through, others)}, old == nil
+}
+
+// ReadByJob is how far a name's own position can follow a job that has read through a message, without passing one that the job did not get.
+func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position uint64) {
+	left := MaxMarkedAttempts
+	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
+		m := x.b.message(n).Message
+		toItem := slices.ContainsFunc(m.ToItems, func(to *boardpb.ItemRef) bool { return to.Key == l.Key && to.PostedPos == l.PostedPos })
+		if n > through || !toItem && (m.Parent > 0 || m.FromItem.GetKey() == l.Key || !SentSinceGrant(l, m)) {
+			return false
+		}
+		position, left = n, left-1
+		return left > 0
+	})
+	return position
+}
+
+// forgetAttemptPosition keeps a position beyond the end of its lease, because a job may go on after it has completed its item.
+func (x *Txn) forgetAttemptPosition(old, l *boardpb.Lease) {
+	if old.GetGeneration() == 0 || l.GetPosted() && l.Generation == old.Generation || isEmpty(x, watermarkTable) || !x.AtLevel(Level4) {
+		return
+	}
+	if w := x.Watermark(attemptReader, old.Key, old.Generation); w != nil {
+		x.DropWatermark(w)
+	}
+}
+
+func isAttemptPosition(r *boardpb.SnapshotRecord) bool {
+	return r.GetWatermark().GetPrincipal() == attemptReader
+}
+
+// itemRefBytes is the part of MessageBytes that feature level 3 does not have.
+func itemRefBytes(m *boardpb.Message) (n int) {
+	for _, item := range m.ToItems {
+		n += traceOverhead + 2*len(item.Key) // the second is in the item's order
+	}
+	if m.FromItem != nil {
+		n += traceOverhead + len(m.FromItem.Key)
+	}
+	return n
+}
+
+// itemInboxBytes is what the inboxes of items count for against the board's cap.
+func (b *Board) itemInboxBytes() uint64 {
+	n := WatermarkBytes * len(b.Watermarks(attemptReader))
+	b.Messages(func(p *boardpb.Posted) bool { n += itemRefBytes(p.Message); return true })
+	return uint64(n)
+}

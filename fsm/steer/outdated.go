@@ -1,0 +1,180 @@
+package steer
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A done or held item is outdated if it began with a result that has been sent back since. That follows from the
+// records of the two items, so a retry finds it at any later time, and a second one finds nothing left to do.
+
+// source is an item on the way to those that have used its result.
+type source struct {
+	item     *boardpb.Lease
+	goesBack bool // this command sends its present result back
+	walks    []state.Waiters
+	passed   bool // the first walk has passed an item that another source may make outdated
+}
+
+func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
+	if l.Generation == 0 {
+		return source{item: l}
+	}
+	return source{item: l, goesBack: goesBack, walks: r.x.WaitersOf(l)}
+}
+
+// outdates tells whether a done or held item, which needs the source or comes after it, has a result that does not stand.
+func (s *source) outdates(user *boardpb.Lease, isAfter bool) bool {
+	l := s.item
+	if l.Status() == done && !s.goesBack && !state.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
+		return false
+	}
+	if !isAfter {
+		return state.IsPrerequisite(l, user)
+	}
+	// It may have begun before the source was posted, or while that was parked.
+	for _, p := range l.Previous {
+		if !state.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
+			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
+		}
+	}
+	return len(l.Previous) == state.MaxPrevious // the attempt that it saw is no longer listed
+}
+
+// nextOutdated returns another item that a source makes outdated, or nil. A step gets each item once.
+func (r retrier) nextOutdated(s *source) *boardpb.Lease {
+	for ; len(s.walks) > 0; s.walks, s.passed = s.walks[1:], false {
+		walk := &s.walks[0]
+		if r.exhausted[*walk] {
+			continue
+		}
+		for key := walk.Next(); key != ""; key = walk.Next() {
+			if r.descended++; r.found[key] {
+				continue
+			}
+			switch user := r.x.Lease(key); {
+			case user.Status() != done && user.Status() != held:
+			case s.outdates(user, walk.IsAfter):
+				r.found[key] = true
+				return user
+			default:
+				s.passed = true
+			}
+		}
+		r.exhausted[walk.Rewound()] = !s.passed
+	}
+	return nil
+}
+
+func (r retrier) inScope(l *boardpb.Lease) bool {
+	return board.Admit(r.x.Cluster(), r.x.Command().Actor, board.Reach{Board: r.x.BoardName(), Keys: []string{l.Key}}) == nil
+}
+
+// countOutdated counts the items that keep the result of l, which is about to be sent back.
+func (r retrier) countOutdated(l *boardpb.Lease) {
+	s := r.sourceOf(l, true)
+	for user := r.nextOutdated(&s); user != nil; user = r.nextOutdated(&s) {
+		if r.selects(user) && r.mayChange(user) || r.countedEarlier(user) {
+			continue
+		}
+		if r.tally.Outdated++; r.inScope(user) {
+			r.tally.OutdatedKeys = firstKeys(append(r.tally.OutdatedKeys, strings.Clone(user.Key)))
+		}
+	}
+}
+
+// firstKeys sorts, so that a dry run names the same items although it meets them in another order.
+func firstKeys(keys []string) []string {
+	slices.Sort(keys)
+	return keys[:min(len(keys), state.MaxOutdatedKeys)]
+}
+
+// countedEarlier tells whether an earlier step has sent back another result that an item keeps.
+func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
+	if r.items.UpToRev == 0 { // it is the first
+		return false
+	}
+	wentBack := func(key string, isAfter bool) bool {
+		r.descended++
+		l := r.x.LeaseBefore(key)
+		went := l.GetRetried().GetRev() > r.upToRev && (len(r.items.Keys) > 0 || r.items.From != "" && r.names(key))
+		if r.items.DryRun {
+			went = key < r.items.From && r.selects(l) && l.Status() == done && r.mayChange(l)
+		}
+		return went && (&source{item: l, goesBack: true}).outdates(user, isAfter)
+	}
+	return slices.ContainsFunc(user.Needs, func(key string) bool { return wentBack(key, false) }) ||
+		slices.ContainsFunc(user.After, func(entry string) bool {
+			p, _ := state.ParsePattern(entry)
+			if p.Literal() {
+				return wentBack(entry, true)
+			}
+			if key := r.witness[entry]; key != "" && wentBack(key, true) {
+				return true
+			} else if _, looked := r.witness[entry]; looked && key == "" {
+				return false
+			}
+			r.witness[entry] = ""
+			r.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
+				if counted = (status == done) == r.items.DryRun && p.Match(key) && wentBack(key, true); counted {
+					r.witness[entry] = key
+				}
+				return !counted && strings.HasPrefix(key, p.Prefix())
+			})
+			return counted
+		})
+}
+
+// redoOutdated redoes the farthest items first, so that the next step finds the rest by the same way.
+func (r retrier) redoOutdated(root source) (finished bool) {
+	var forbidden, skipped uint64 // the next step would meet them again
+	for path := []source{root}; !r.full(); {
+		top := &path[len(path)-1]
+		user := r.nextOutdated(top)
+		switch {
+		case user == nil && len(path) == 1:
+			r.tally.Forbidden += forbidden
+			r.tally.Skipped += skipped
+			return true
+		case user == nil:
+			if path = path[:len(path)-1]; !r.redoOne(top.item, path[len(path)-1].item.Key) && !r.selects(top.item) {
+				skipped++
+			}
+		case r.mayChange(user) && r.inScope(user):
+			// A dry run in several steps would count the dependents that its items share more than once.
+			r.unbounded = r.items.DryRun
+			path = append(path, r.sourceOf(user, true))
+		case !r.selects(user): // a selected one is counted in its own turn
+			forbidden++
+		}
+	}
+	return false
+}
+
+// redoOne reports false if the item could not run again.
+func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
+	selected, note := r.selects(l), "it used a result of "+cause+" that was sent back"
+	if l = r.x.Lease(l.Key); l.Status() == done && r.check(l) != nil {
+		return false
+	}
+	switch {
+	case !selected:
+		r.tally.Dependents++
+	case !r.items.DryRun: // a dry run counts it in its own turn
+		r.tally.Changed++
+		note = cmp.Or(r.note, note)
+	}
+	if l.Status() == held {
+		r.tally.Held++
+	}
+	if !r.items.DryRun {
+		r.changes += weight(len(l.Needs) + len(l.After))
+		board.Redo(r.x, l, note)
+	}
+	return true
+}

@@ -1,0 +1,18 @@
+package readmarks
+
+import (
+	"context"
+	"slices"
+
+	"raftboard/client"
+)
+
+// EndedItems returns the keys whose messages nobody will read unless their items are retried. It serves a
+// remark, so it leaves out a key that cannot be read.
+func EndedItems(ctx context.Context, b *client.Board, keys []string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		queue, _, _ := b.Queue(ctx, key, client.ReadOptions{})
+		n := queue.GetCounts()
+		return n.GetDone()+n.GetParked()+n.GetCancelled() == 0
+	})
+}

@@ -1,0 +1,2 @@
+// Package recipient tells apart the names, the keys and the word "all" to which a message can be sent.
+package recipient
