@@ -121,11 +121,11 @@ export function attemptTests() {
     await see(page, /^Earlier result$/);
     await button(page, "Message claims/kept").click();
     await page.fill("dialog [name=text]", "Use the new prices.");
-    await confirm(page, "Sent the message to claims/kept.");
+    await page.fill("[name=to]", `${await page.inputValue("[name=to]")}, claims/kept-report`);
+    await confirm(page, "claims/kept-report has ended");
     await board.claim("kept", "later");
-    assert.partialDeepStrictEqual((await board.call("inbox", undefined, "later")).messages, [
-      { text: "Use the new prices.", person: true },
-    ]);
+    const { messages } = await board.call("inbox?item=claims/kept", undefined, "later");
+    assert.match(messages[0].text, /Use the new prices\.$/);
   });
 
   test("attempts: a hung job looks hung, and each run has a row", async (t) => {

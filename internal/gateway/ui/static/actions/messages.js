@@ -39,9 +39,11 @@ const messageQuestion = (session, name) => ({
     <small>Messages are not private: they are part of the transcript.</small>`,
   run: async (form) => {
     const to = String(form.get("to")).match(/[^\s,]+/g) ?? [];
-    const { absent } = await send(session, { to, text: String(form.get("text")) });
-    const warning = absent?.length ? ` Nobody called ${absent.join(" or ")} is here, so it waits in that inbox.` : "";
-    return `Sent the message to ${to.join(", ")}.${warning}`;
+    const { absent = [] } = await send(session, { to, text: String(form.get("text")) });
+    const names = absent.filter((name) => !name.includes("/"));
+    const ended = absent.filter((name) => name.includes("/")).map((key) => ` ${key} has ended, so only a retry gets it.`);
+    const warning = names.length ? ` Nobody called ${names.join(" or ")} is here, so it waits in that inbox.` : "";
+    return `Sent the message to ${to.join(", ")}.${warning}${ended.join("")}`;
   },
 });
 
