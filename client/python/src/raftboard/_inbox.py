@@ -18,7 +18,7 @@ MAX_AGENTS = 1000  # Of one answer.
 
 @dataclass(frozen=True, kw_only=True)
 class Sent(Record):
-    """A message that was sent. `absent` names the recipients that have left or ended, or that the board does not know."""
+    """A message that was sent. `absent` names the recipients that have left or ended, or are unknown."""
 
     message: int
     absent: list[str] = field(default_factory=list, hash=False)
