@@ -129,6 +129,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/queue-rules.md":     `resumed claims/fr-\*`,
 		"docs/search.md":          `append findings/db`,
 		"docs/triggers.md":        `done 1 `,
+		"docs/attempts.md":        `stopped 1 running item`,
 		"docs/feed.md":            `posted claims/intro`,
 		"docs/provenance.md":      `invalidated findings/api@1`,
 		"docs/phases.md":          `defined analysis`,

@@ -26,3 +26,6 @@ s/^stdout \('.(failing: ..not a directory'\)$/until \1 raftboard status --local/
 
 # On busy cores, loading the system's authorities takes longer than this timeout.
 s/--server-name localhost --timeout 200ms/--server-name localhost --timeout 2s/
+
+# A new board has the setting keep_logs, so the same refusal names a higher level.
+s/board default was saved at feature level 2,/board default was saved at feature level \\d,/
