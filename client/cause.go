@@ -70,7 +70,7 @@ func (w *worker) needsLog(lease *Lease, err error) bool {
 // overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.
 func (l *Lease) overdueWith(err error) error {
 	switch {
-	case addsNothing(err):
+	case addsNothing(err), err.Error() == ErrTimeLimit.Error():
 		return l.overdue()
 	case errors.Is(err, ErrTimeLimit):
 		return explained{err.Error(), ErrTimeLimit}
