@@ -88,3 +88,39 @@ func TestABadReportDoesNotAffectItsCompletion(t *testing.T) {
 		t.Error("a report past the limit was stored")
 	}
 }
+
+func TestSumsSayHowManyCountsTheyLeaveOut(t *testing.T) {
+	r := queueOfItems(t, 100)
+	for i := range 100 {
+		r.must(`op report {attempts {key: %q generation: 1 counts {name: "file%d" value: 7} counts {name: "tokens" value: 2}}}`, r.claimForADay().Key, i)
+	}
+	sums := insight.SumsOf(r.board(), "claims/*")
+	first, last := sums[0], sums[len(sums)-1]
+	if got := fmt.Sprintln(len(sums), first.Name, first.Value, last.Name, last.Value); got != "65 (omitted) 37 tokens 200\n" {
+		t.Errorf("the number of sums, the first and the last are %s", got)
+	}
+}
+
+func TestARestoredBoardKeepsItsLogsAndCounts(t *testing.T) {
+	for _, items := range []int{1, 100} { // the larger board is built as a job
+		r := queueWithLogs(t, items)
+		w := r.slot("gpu", "1", "")
+		for range items {
+			w.endsWithLog("fail", w.claimForADay(), 30_000)
+		}
+		if got := r.finishJob(r.upload()); got.Outcome != boardpb.Outcome_OUTCOME_OK {
+			t.Fatal(got)
+		}
+		b := r.board()
+		log := insight.AttemptsOf(b, b.Lease("claims/0"))[0].Log
+		if r.storedLogs() != items || len(log.Output[0].Data) != 30_000 || log.Process.Host != "gpu" || !b.Settings().GetKeepLogs() {
+			t.Errorf("%d of %d logs are left, and the first is %.200v", r.storedLogs(), items, log)
+		}
+		if sums, streak := insight.SumsOf(b, "**"), b.FailureStreak(b.Loop(w.loop)); sums[0].Value != float64(items)/10 || streak != nil {
+			t.Errorf("the sums are %v, and the ended worker has %v", sums, streak)
+		}
+		if r.must("op cluster_set {memory_budget_bytes: %d}", 1<<20); r.storedLogs() != 1 {
+			t.Errorf("%d restored logs stay in a share that holds one", r.storedLogs())
+		}
+	}
+}

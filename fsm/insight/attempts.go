@@ -40,7 +40,11 @@ func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
 	return all
 }
 
-// SumsOf adds up the counts of all attempts at the items of a pattern, by name.
+// Jobs may make up names without end, and a page of runs must fit into a message. No count can be named like omittedCounts.
+const maxSumNames, omittedCounts = 64, "(omitted)"
+
+// SumsOf adds up the counts of all attempts at the items of a pattern, by name. The first 64 names that it meets get
+// their whole sums, and "(omitted)" says how many counts have other names.
 func SumsOf(b *state.Board, pattern string) []*boardpb.Count {
 	all := sums{}
 	if p, why := state.ParsePattern(pattern); why == "" {
@@ -55,9 +59,13 @@ type sums map[string][2]float64
 func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) sums {
 	for _, a := range counted {
 		for i, n := range a.Values {
-			was := s[item.Names[i]]
+			name := item.Names[i]
+			if _, known := s[name]; !known && len(s) >= maxSumNames {
+				name, n = omittedCounts, 1
+			}
+			was := s[name]
 			sum := was[0] + n
-			s[item.Names[i]] = [2]float64{sum, was[1] + (max(was[0], n) - sum + min(was[0], n))}
+			s[name] = [2]float64{sum, was[1] + (max(was[0], n) - sum + min(was[0], n))}
 		}
 	}
 	return s
