@@ -182,3 +182,66 @@ func TestBrokenWorkersParkNoHealthyItem(t *testing.T) {
 		}
 	}
 }
+
+func TestFailuresFromBeforeARetryDoNotHideABrokenWorker(t *testing.T) {
+	r := queueOfItems(t, 20)
+	a, b := r.slot("a", "1", ""), r.slot("b", "2", "")
+	failAll := func(w *queueRig) {
+		for got := w.claimForADay(); got.Outcome == boardpb.Outcome_OUTCOME_OK; got = w.claimForADay() {
+			w.ends("fail", got)
+		}
+	}
+	for i := range 20 { // a bug in the job fails them everywhere
+		for _, w := range []*queueRig{a, b, b} {
+			w.ends("fail", w.must(`op claim {key: "claims/%d" max_attempts: 3}`, i))
+		}
+	}
+	r.must(`op retry_items {items {pattern: "claims/*"}}`)
+	b.ends("complete", b.must("claim claims/0"))
+	a.ends("complete", a.must("claim claims/1"))
+	if failAll(a); r.board().Counts()[0].Parked > 0 {
+		t.Fatalf("the broken worker left %v", r.board().Counts()[0])
+	}
+	a.gets(boardpb.FieldBackingOff)
+}
+
+func TestAWorkerThatResumesALoopTakesThePlaceOfTheOldOne(t *testing.T) {
+	r := queueOfItems(t, 10)
+	const open = `op loop_open {nonce: "resumed" process {host: %q worker_id: %[1]q pattern: "claims/*" backs_off_alone: true}}`
+	r.loop = r.must(open, "old").Loop
+	for range 5 {
+		r.ends("fail", r.claimForADay())
+	}
+	old := r.board().Loop(r.loop)
+	r.must(open, "old")
+	r.must(`op loop_open {nonce: "resumed"}`)
+	r.gets(boardpb.FieldBackingOff)
+	r.must(open, "new")
+	r.ends("fail", r.gets("claims/5"))
+	resumed := r.board().Loop(r.loop)
+	if resumed.Process.Host != "new" || r.board().FailureStreak(old) != nil {
+		t.Errorf("the loop is %v, and the old worker has %v", resumed, r.board().FailureStreak(old))
+	}
+	if r.slot("new", "new", "").must("op loop_close {}"); r.board().FailureStreak(resumed) == nil {
+		t.Error("the resumed loop does not count as one of the new worker")
+	}
+}
+
+func TestAWorkerThatStaysBrokenUsesUpOneItemAnHourAtMost(t *testing.T) {
+	r := queueOfItems(t, 30)
+	r.slot("busy", "1", "")
+	broken := r.slot("bad", "2", "")
+	for range 5 * 60 {
+		r.now += 60_000
+		if got := broken.claimForADay(); got.Outcome == boardpb.Outcome_OUTCOME_OK {
+			broken.ends("fail", got)
+		}
+	}
+	if parked := r.board().Counts()[0].Parked; parked != 4 { // the first hour goes to the earlier attempts
+		t.Fatalf("it has parked %d items in five hours", parked)
+	}
+	r.now += 3_600_000
+	for range 26 {
+		broken.ends("complete", broken.claimForADay())
+	}
+}

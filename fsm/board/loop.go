@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -41,9 +42,12 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 	if o.Nonce != "" {
 		if l := x.LoopByNonce(principal, o.Nonce); l != nil {
 			next := state.CloneLoop(l)
-			next.LastTMs = x.T()
+			next.LastTMs, next.Process = x.T(), cmp.Or(o.Process, l.Process)
 			wake(x, next)
 			x.PutLoop(next)
+			if state.WorkerOf(next) != state.WorkerOf(l) {
+				attempts.LoopEnded(x, l)
+			}
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Loop: l.Id, TtlMs: l.TtlMs, Renewed: true}
 		}
 	}

@@ -213,8 +213,10 @@ func (x *Txn) commitLoops(at uint64) {
 // followLoop moves a loop's deadline, its nonce, and its place among those that live with it.
 func (s *State) followLoop(b *board, old, l *boardpb.Loop) {
 	b.followLoopName(old, l)
-	if old.GetState() != l.GetState() {
+	if old.GetState() != l.GetState() || old.GetProcess() != l.GetProcess() {
 		b.followWorker(old, l)
+	}
+	if old.GetState() != l.GetState() {
 		if old.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE {
 			b.active.Delete(old.Principal + "\x00" + old.Id)
 		}

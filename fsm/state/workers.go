@@ -43,7 +43,7 @@ func WorkerOf(l *boardpb.Loop) string {
 
 func isActive(l *boardpb.Loop) bool { return l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE }
 
-// followWorker is for a loop whose state changes.
+// followWorker is for a loop whose state or process changes.
 func (b *board) followWorker(old, l *boardpb.Loop) {
 	if isActive(old) && WorkerOf(old) != "" {
 		b.workers.remove(WorkerOf(old), old.Id)
@@ -57,7 +57,7 @@ func (b *board) followWorker(old, l *boardpb.Loop) {
 func (x *Txn) ActiveLoopOf(worker string) (found *boardpb.Loop) {
 	x.b.workers.pairs.Ascend(worker+"\x00", func(pair string) bool {
 		id, ours := strings.CutPrefix(pair, worker+"\x00")
-		if ours && isActive(x.Loop(id)) {
+		if ours && isActive(x.Loop(id)) && WorkerOf(x.Loop(id)) == worker {
 			found = x.Loop(id)
 		}
 		return ours && found == nil

@@ -78,15 +78,19 @@ func NoteProbe(x *state.Txn, worker *boardpb.Loop, granted *boardpb.Result) {
 // LeavesToOthers tells whether a worker passes over an item. The limits are those of its attempts, where 0 is none.
 func (c *Crew) LeavesToOthers(worker *boardpb.Loop, key string, limits ...uint32) bool {
 	l := c.Board.Lease(key)
-	failed, wait := failuresOf(c.Board, l), int64(retryWaitMs)
+	failed := failuresOf(c.Board, l)
 	if len(failed) == 0 {
 		return false
 	}
+	streak, until := c.Board.FailureStreak(worker), failed[0].RetryTMs+retryWaitMs
 	if l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED && slices.ContainsFunc(limits, func(limit uint32) bool { return limit > 0 && used(l)+1 >= limit }) {
-		wait = lastAttemptWaitMs
+		until = failed[0].RetryTMs + lastAttemptWaitMs
+		if isSuspect(streak) { // in a long queue all items have waited that long, and each probe would park one
+			until = max(until, streak.TMs+lastAttemptWaitMs)
+		}
 	}
-	mine := member{loop: worker, suspect: isSuspect(c.Board.FailureStreak(worker))}.risk(failed)
-	return mine > 0 && c.Board.T() < failed[0].RetryTMs+wait && c.anyServes(key, func(m member) bool { return !m.suspect && m.risk(failed) < mine })
+	mine := member{loop: worker, suspect: isSuspect(streak)}.risk(failed)
+	return mine > 0 && c.Board.T() < until && c.anyServes(key, func(m member) bool { return !m.suspect && m.risk(failed) < mine })
 }
 
 // risk ranks how likely a worker is to fail an item again.

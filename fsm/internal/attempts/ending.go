@@ -45,7 +45,7 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	}
 }
 
-// LoopEnded forgets the failures of a worker whose last loop this Txn has ended.
+// LoopEnded forgets the failures of a worker whose last loop this Txn has ended, or given to another process.
 func LoopEnded(x *state.Txn, loop *boardpb.Loop) {
 	if x.FailureStreak(loop) != nil && x.ActiveLoopOf(state.WorkerOf(loop)) == nil {
 		endStreak(x, loop)
@@ -85,9 +85,20 @@ func extendStreak(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	x.PutFailureStreak(s)
 }
 
-// failuresOf lists the records of an item's failed attempts, the newest first.
+// failuresOf lists the records of an item's failed attempts, the newest first. It stops where the count of attempts
+// began anew, because whoever retries an item has mended what failed before.
 func failuresOf(b Board, l *boardpb.Lease) (failed []*boardpb.AttemptLog) {
-	for _, p := range l.GetPrevious() {
+	left := used(l)
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
+		left -= min(left, 1)
+	}
+	for _, p := range l.Previous {
+		if left == 0 {
+			break
+		}
+		if p.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
+			left--
+		}
 		if log := b.AttemptLog(l.Key, p.Generation); log.GetRetryTMs() > 0 && log.Process != nil {
 			failed = append(failed, log)
 		}

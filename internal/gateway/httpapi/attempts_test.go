@@ -125,3 +125,13 @@ func TestResultsWaitUntilNothingMoreCanHappen(t *testing.T) {
 		c.call(200, wait+"0", "").want(`{"all_done":true,"results":[{"result":9}]}`)
 	})
 }
+
+func TestAnAgentThatHasMovedShowsItsNewHost(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		for i, host := range []string{"first", "second", "first"} {
+			c.call(200, "POST /claims", fmt.Sprintf(`{"key":"claims/%d","process":{"host":%q}}`, i, host), "Raftboard-Agent: mover")
+			c.call(200, fmt.Sprint("GET /why/claims/", i), "").want(fmt.Sprintf(`{"running":{"process":{"host":%q}}}`, host))
+		}
+	})
+}

@@ -72,6 +72,7 @@ type cacheKey struct {
 
 type cached struct {
 	agentLoop string
+	process   *boardpb.Process // that agentLoop was last opened with
 	renewed   time.Time
 	spares    []spare // the newest is last
 }
@@ -138,7 +139,11 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 		return use(who.board().AttachLoop(who.Loop))
 	}
 	var id string
-	ls.update(who, func(c *cached) { id = c.agentLoop })
+	ls.update(who, func(c *cached) {
+		if who.Process == nil || proto.Equal(who.Process, c.process) { // a new process opens the loop again, to name itself
+			id = c.agentLoop
+		}
+	})
 	if id != "" {
 		loop := who.board().AttachLoop(id)
 		ended, err := ls.useAndRenew(ctx, who, loop, use)
@@ -150,7 +155,7 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 	if err != nil {
 		return err
 	}
-	ls.update(who, func(c *cached) { c.agentLoop, c.renewed = loop.ID(), time.Time{} })
+	ls.update(who, func(c *cached) { c.agentLoop, c.process, c.renewed = loop.ID(), who.Process, time.Time{} })
 	_, err = ls.useAndRenew(ctx, who, loop, use)
 	return err
 }
@@ -177,7 +182,7 @@ func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
 	_, err := loop.Keepalive(ctx)
 	if err == nil && hasEnded(loop) { // another node may have opened its successor, which holds leases
 		if loop, err = openAgentLoop(ctx, who); err == nil {
-			ls.update(who, func(c *cached) { c.agentLoop = loop.ID() })
+			ls.update(who, func(c *cached) { c.agentLoop, c.process = loop.ID(), who.Process })
 			_, err = loop.Keepalive(ctx)
 		}
 	}
