@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +15,8 @@ import (
 	"raftboard/client"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/secrets"
+	"raftboard/internal/tokenfile"
 )
 
 const (
@@ -36,6 +39,17 @@ type Bridge struct {
 
 	// Item is set instead of Agent if a worker started the agent. The bridge then works in the worker's loop, on this item alone.
 	Item *lease.Handle
+}
+
+// mask hides what a worker would. A token that cannot be read is no reason to lose the text.
+func (b Bridge) mask(text string) string {
+	token := b.Client.Token
+	if b.Client.TokenFile != "" {
+		token, _ = tokenfile.Read(b.Client.TokenFile)
+	} else if token == "" && b.Client.TokenFunc != nil {
+		token, _ = b.Client.TokenFunc()
+	}
+	return secrets.Find(os.Environ(), token).Mask(text)
 }
 
 // Serve answers requests until in or ctx ends, and then gives the agent's leases back. It outlives
@@ -72,7 +86,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	principal, _, _ := strings.Cut(b.Client.As, ":") // roles may follow the name
 	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Listener: &toolset.Listener{}, Dir: ".", Principal: principal, Caller: lease.Caller{
 		Client: c, Board: cmp.Or(b.Board, "default"), Agent: cmp.Or(b.Agent, "mcp-"+strings.ToLower(rand.Text())), TTL: loopTTL}}
-	s.agent.Process = client.ThisProcess()
+	s.agent.Process, s.agent.Mask = client.ThisProcess(), b.mask
 	if b.Agent == "" {
 		s.agent.Depths = &toolset.Depths{}
 	}

@@ -37,3 +37,15 @@ func TestALeadSeesTheProcessAndProgressOfABridge(t *testing.T) {
 		wantText(t, post(t.Context(), c, c.URL(0)+"/mcp", "", "bb_claims", `{}`), fmt.Sprintf(`\(pid %d\).*progress: half`, os.Getpid()))
 	})
 }
+
+func TestABridgeMasksItsSecretsInProgressAndReasons(t *testing.T) {
+	t.Setenv("SOME_API_KEY", "sk-very-secret")
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		h, _ := startBridge(t, c, "")
+		for _, action := range []string{"progress", "fail", "park"} {
+			key := "claims/" + action
+			h.call("bb_finish", args{"lease": h.call("bb_claim", args{"key": key}, granted), "action": action, "content": "sk-very-secret is refused"}, ".*"+key)
+			h.call("bb_claims", args{"log": key}, `.*\*\*\* is refused`)
+		}
+	})
+}

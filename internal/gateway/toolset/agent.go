@@ -24,6 +24,8 @@ type Agent struct {
 	Depths   *Depths       // nil: the board is asked each time
 	Dir      string        // the agent's working directory, if it is on this machine; "": paths are locked as they are
 	Item     *lease.Handle // the only item of an agent that a worker started; Loop is then the worker's
+
+	Mask func(string) string // hides secrets in progress and reasons; nil on a node, which does not know those of the agent
 }
 
 // Keeper renews an agent's loop, and with it the leases and locks of that loop.

@@ -37,16 +37,20 @@ type finishInput struct {
 // check refuses text that the action would drop.
 func (in finishInput) check() error {
 	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
-	tells := in.Action == "fail" || in.Action == "park" || in.Action == "progress"
 	switch {
 	case about && !stores:
 		return badInput("results_key and cites go only with the actions complete and save")
-	case in.Content == "" && (about || in.Action == "save" || tells):
+	case in.Content == "" && (about || in.Action == "save" || in.tells()):
 		return badInput("content is missing")
-	case in.Content != "" && !stores && !tells:
+	case in.Content != "" && !stores && !in.tells():
 		return badInput("the action %s takes no content; the action save stores it", in.Action)
 	}
 	return nil
+}
+
+// tells is true if the content is about the work, and not a part of it.
+func (in finishInput) tells() bool {
+	return in.Action == "fail" || in.Action == "park" || in.Action == "progress"
 }
 
 func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation, error) {
@@ -59,6 +63,9 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	}
 	var res *boardpb.Result
 	var text string
+	if a.Mask != nil && in.tells() {
+		in.Content = a.Mask(in.Content)
+	}
 	switch in.Action {
 	case "save":
 		return save(ctx, a, h, in)
