@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,6 +111,25 @@ func TestNoLogKeepsItsCompletionOut(t *testing.T) {
 			if log := w.logOf(report.Key); textOfLog(log) != want || log.Attempts[0].Rejected != (want != long) {
 				t.Errorf("%s: got %.300v, want %.20q", report.Key, log, want)
 			}
+		}
+	})
+}
+
+func TestAHookSeesARawLogThatIsNotValidText(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		var seen atomic.Bool
+		c := clustertest.Start(t, hooked(transport.Hooks{AfterRead: func(_ context.Context, e *transport.Exchange) error {
+			seen.Store(slices.ContainsFunc(e.Texts, func(text transport.Text) bool { return strings.Contains(text.Text, "private") }))
+			return nil
+		}}))
+		w := as(t, c, "w1", c.Leader())
+		w.ok(&boardpb.Command{Board: "default", Loop: w.openLoop(), Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/a"}}})
+		w.ok(&boardpb.Command{Board: "default", Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: []*boardpb.AttemptReport{
+			printed("claims/a", 0, "\xa5 private\nthe last line\n")}}}})
+		_, err := w.board.Read(w.ctx, &wirepb.ReadRequest{Board: "default", Query: &wirepb.ReadRequest_Logs{Logs: &wirepb.LogsQuery{Key: "claims/a", Raw: true}}})
+		if err != nil || !seen.Load() {
+			t.Errorf("the hook did not see the log: %v", err)
 		}
 	})
 }

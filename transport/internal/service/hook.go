@@ -180,6 +180,9 @@ func textOf(all []Text, at string, d protoreflect.FieldDescriptor, v protoreflec
 	case protoreflect.StringKind:
 		return append(all, Text{at, v.String()})
 	case protoreflect.BytesKind:
+		if d.Parent().Name() == "LogPiece" { // output may be binary, or cut within a character
+			return append(all, Text{at, strings.ToValidUTF8(string(v.Bytes()), "\ufffd")})
+		}
 		if utf8.Valid(v.Bytes()) { // else it is a hash
 			return append(all, Text{at, plain(v.Bytes())})
 		}
