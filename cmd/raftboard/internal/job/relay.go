@@ -2,6 +2,7 @@ package job
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"raftboard/internal/concurrent"
 	"raftboard/internal/platform"
 )
 
@@ -19,12 +21,38 @@ const relayFlushTime = 200 * time.Millisecond
 type Relay struct {
 	Log            Log
 	stdout, stderr tail
-	pipes          map[*os.File]*pipe // by where they lead
+	pipes          map[*outlet]*pipe // by where they lead
+	givenUp        chan struct{}     // closed when a stopped command's output has waited long enough for its reader
+}
+
+// outlet writes to an output of this process. Such a file has no deadline, so a write that hangs is left behind.
+type outlet struct {
+	file    *os.File
+	givenUp <-chan struct{}
+	buffer  []byte
+	failed  error
+}
+
+func (o *outlet) Write(p []byte) (int, error) {
+	if o.failed != nil || concurrent.Closed(o.givenUp) {
+		return len(p), o.failed
+	}
+	o.buffer = append(o.buffer[:0], p...)
+	written := make(chan error, 1)
+	go func() {
+		_, err := o.file.Write(o.buffer)
+		written <- err
+	}()
+	select {
+	case o.failed = <-written:
+	case <-o.givenUp:
+	}
+	return len(p), o.failed
 }
 
 // Start starts the command. Its streams go straight to their files where the Log has no writer.
 func (r *Relay) Start(guard *Guard, cmd *exec.Cmd) (process *Process, err error) {
-	r.pipes = map[*os.File]*pipe{}
+	r.pipes, r.givenUp = map[*outlet]*pipe{}, make(chan struct{})
 	cmd.Stderr, err = r.open(os.Stderr, r.Log.Stderr, &r.stderr)
 	if cmd.Stdout = cmd.Stderr; err == nil && !sameFile(os.Stdout, os.Stderr) { // after 2>&1, two pipes would mix up the order
 		cmd.Stdout, err = r.open(os.Stdout, r.Log.Stdout, &r.stdout)
@@ -51,11 +79,12 @@ func (r *Relay) open(own *os.File, log io.Writer, end *tail) (*os.File, error) {
 		_, err := io.WriteString(log, "raftboard: output to a terminal is not logged; to log it, add 2>&1 | cat to raftboard run\n")
 		return own, err
 	}
-	p, err := pipeTo(io.MultiWriter(log, end, own))
+	out := &outlet{file: own, givenUp: r.givenUp}
+	p, err := pipeTo(io.MultiWriter(log, end, out))
 	if err != nil {
 		return nil, err
 	}
-	r.pipes[own] = p
+	r.pipes[out] = p
 	return p.W, nil
 }
 
@@ -69,15 +98,33 @@ func sameFile(a, b *os.File) bool {
 // of the command can go on printing, even after this process has ended, unless Finish returns an error.
 func (r *Relay) Finish(process *Process, ending error) (err error) {
 	deadline := time.Now().Add(relayFlushTime)
-	for own, p := range r.pipes {
+	stopped, wasStopped := errors.AsType[*StoppedError](ending)
+	if wasStopped {
+		defer time.AfterFunc(flushTime, func() { close(r.givenUp) }).Stop()
+	}
+	for out, p := range r.pipes {
 		if p.finish(deadline, process.group) {
-			if stopped, is := errors.AsType[*StoppedError](ending); is {
+			if wasStopped {
 				stopped.keptOpen = true
 			}
-			err = errors.Join(err, platform.CopyInBackground(own, p.Rest()))
+			err = errors.Join(err, platform.CopyInBackground(out.file, p.Rest()))
 		}
 		p.Close()
 	}
 	addLastWords(ending, r.stdout, r.stderr, r.Log.Mask)
 	return err
+}
+
+// Unwritten is, after Finish, the error of a standard output that could not be stored, as on a full disk. The command
+// has not seen it. A reader that has left, such as head, wanted no more.
+func (r *Relay) Unwritten() error {
+	for out := range r.pipes {
+		if out.failed == nil || !sameFile(out.file, os.Stdout) {
+			continue
+		}
+		if info, err := out.file.Stat(); err != nil || info.Mode()&(os.ModeNamedPipe|os.ModeSocket) == 0 {
+			return fmt.Errorf("the command's output was lost: %w", out.failed)
+		}
+	}
+	return nil
 }

@@ -162,6 +162,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
 		return a.requireFinish(ctx, f, lease, exit)
 	case err == nil:
+		if lost := relay.Unwritten(); lost != nil {
+			return errors.Join(lost, a.finish(f, lease, lost))
+		}
 		return a.finish(f, lease, nil)
 	case errors.Is(err, client.ErrLost):
 		return a.finish(f, lease, err)
