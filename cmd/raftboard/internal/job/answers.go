@@ -242,7 +242,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 
 // startOf words the start of an error's text for a reason.
 func startOf(text string) string {
-	text = render.Safe(strings.Join(strings.Fields(terminalCode.ReplaceAllString(text, "")), " "))
+	text = render.Safe(strings.Join(strings.Fields(string(dropTerminalCodes([]byte(text)))), " "))
 	if len(text) > reasonBytes {
 		return strings.ToValidUTF8(text[:reasonBytes], "") + "…"
 	}

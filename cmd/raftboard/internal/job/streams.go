@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -83,9 +82,6 @@ func (o *output) Write(p []byte) (int, error) {
 // longestLine is where a line of standard error is broken for the worker's user.
 const longestLine = 8 << 10
 
-// terminalCode is a constant: the escape sequences with which programs set colors and move the cursor.
-var terminalCode = regexp.MustCompile(`\x1b\[[0-?]*[ -/]*[@-~]`)
-
 // lineWriter splits a stream into lines that are safe to show. It passes on many at a time, because a system call
 // for each would hold up a command that prints much.
 type lineWriter struct {
@@ -136,16 +132,31 @@ func (w *lineWriter) flush() {
 	w.showReady()
 }
 
-// appendLine appends a line in a form that is safe to show.
+// appendLine appends a line in a form that is safe to show. It overwrites the line.
 func appendLine(to, line []byte) []byte {
-	if bytes.Contains(line, []byte("\x1b[")) {
-		line = terminalCode.ReplaceAll(line, nil)
-	}
-	for line = bytes.TrimRightFunc(line, unicode.IsSpace); ; {
+	for line = bytes.TrimRightFunc(dropTerminalCodes(line), unicode.IsSpace); ; {
 		tab := bytes.IndexByte(line, '\t')
 		if tab < 0 {
 			return render.AppendSafe(to, line)
 		}
 		to, line = append(render.AppendSafe(to, line[:tab]), "    "...), line[tab+1:]
+	}
+}
+
+// dropTerminalCodes removes, in place, the escape sequences with which programs set colors and move the cursor.
+func dropTerminalCodes(line []byte) []byte {
+	const start = "\x1b["
+	for kept := line[:0]; ; {
+		before, code, found := bytes.Cut(line, []byte(start))
+		if kept = append(kept, before...); !found {
+			return kept
+		}
+		rest := bytes.TrimLeftFunc(code, func(c rune) bool { return '0' <= c && c <= '?' })
+		rest = bytes.TrimLeftFunc(rest, func(c rune) bool { return ' ' <= c && c <= '/' })
+		if len(rest) > 0 && '@' <= rest[0] && rest[0] <= '~' {
+			line = rest[1:]
+		} else {
+			kept, line = append(kept, start...), code
+		}
 	}
 }

@@ -47,13 +47,13 @@ func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 		logged.Write(bytes.TrimSuffix(line, []byte("\n")))
 	}, nil)
 	long := strings.Repeat("€", 10*longestLine)
-	if _, err := e.Write([]byte(long + "\r\n\x1b[31merror\x1b[0m: \a\x00\xff")); err != nil {
+	if _, err := e.Write([]byte(long + "\r\n\x1b[31merror\x1b[0m: \a\x00\xff\x1b[2 q\x1b[1")); err != nil {
 		t.Fatal(err)
 	}
 	e.lines.flush()
 	exit := &ExitError{}
 	addLastWords(exit, nil, e.end, nil)
-	const last = `error: \u0007\u0000\xff`
+	const last = `error: \u0007\u0000\xff\u001b[1`
 	if logged.String() != long+last {
 		t.Error("the log lost or changed text")
 	}
@@ -63,7 +63,7 @@ func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 }
 
 func TestEndlessOutputTakesNoMoreMemory(t *testing.T) {
-	for _, text := range []string{"\x00", "y\n", "no newline\t"} {
+	for _, text := range []string{"\x00", "y\n", "no newline\t", "\x1b[32mok\x1b[0m\n"} {
 		s, piece := newStream(func([]byte) {}, nil), bytes.Repeat([]byte(text), 32<<10/len(text))
 		if n := testing.AllocsPerRun(1, func() {
 			for range 100 {
@@ -109,5 +109,17 @@ func TestOutputThatIsStillInThePipeAtTheDeadlineIsKept(t *testing.T) {
 	_ = p.W.Close()
 	if keptOpen := p.finish(past, nil); keptOpen || got.String() != "the end" {
 		t.Errorf("read %q, kept open: %v", got.String(), keptOpen)
+	}
+}
+
+func BenchmarkShownOutput(b *testing.B) {
+	for name, text := range map[string]string{"NULs": "\x00", "text": strings.Repeat("word ", 15) + "\n", "colors": "\x1b[32mINFO\x1b[0m " + strings.Repeat("word ", 12) + "\n"} {
+		b.Run(name, func(b *testing.B) {
+			s, piece := newStream(func([]byte) {}, nil), bytes.Repeat([]byte(text), 32<<10/len(text))
+			b.SetBytes(int64(len(piece)))
+			for b.Loop() {
+				_, _ = s.Write(piece)
+			}
+		})
 	}
 }
