@@ -17,7 +17,7 @@ type List []string
 // Find lists the values of the variables that are named like keys, tokens, secrets or passwords, and more.
 // Each line of a value counts too, because a job may print a private key line by line.
 func Find(environ []string, more ...string) (list List) {
-	secretName := regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|^RAFTBOARD_LOGIN$`)
+	secretName := regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$`)
 	values := slices.Clone(more)
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")

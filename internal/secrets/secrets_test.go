@@ -14,3 +14,11 @@ func TestOnlySecretsAreMasked(t *testing.T) {
 		}
 	}
 }
+
+func TestTheShortNamesOfPasswordsCount(t *testing.T) {
+	for name, want := range map[string]int{"DB_PASS": 1, "SSHPASS": 1, "GPG_PASSPHRASE": 1, "MYSQL_PWD": 1, "PWD": 0, "OLDPWD": 0, "PROXY_BYPASS": 0} {
+		if got := Find([]string{name + "=abcdefgh"}); len(got) != want {
+			t.Errorf("%s gives the secrets %q", name, got)
+		}
+	}
+}

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 MASK = "***"
 LEAST_BYTES = 8  # A shorter value would also match ordinary words and numbers.
 
-_SECRET_NAME = re.compile(r"KEY|TOKEN|SECRET|PASSW|^RAFTBOARD_LOGIN$", re.IGNORECASE)
+_SECRET_NAME = re.compile(r"KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$", re.IGNORECASE)
 _PUBLIC_NAME = re.compile(r"^RAFTBOARD_KEY$|_FILE$", re.IGNORECASE)
 
 
