@@ -81,7 +81,9 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
 	defer lease.endLog()
-	if err != nil && w.needsLog(lease, err) {
+	if err != nil && w.givesNoReason(lease, err) {
+		lease.keepCause(err)
+	} else if w.needsLog(lease, err) {
 		lease.logCause(err)
 	}
 	if errors.Is(err, ErrStopWork) {
@@ -167,7 +169,7 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 		return w.lookUp(lease, err)
 	case errors.Is(err, ErrLimitBoardBytes):
 		w.stop(err)
-		lease.logCause(err)
+		lease.keepCause(err)
 		return w.giveBack(lease, err)
 	}
 	w.report(err)
@@ -196,7 +198,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	})
 	if err != nil {
 		if cause.Error() != lease.overdue().Error() { // the board says that itself
-			lease.logCause(cause)
+			lease.keepCause(cause)
 		}
 		return w.lookUp(lease, err)
 	}

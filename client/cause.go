@@ -55,16 +55,26 @@ func (l *Lease) logCause(err error) {
 	}
 }
 
+// keepCause is logCause for an error that no reason carries at all. Where there is no log, the progress has it.
+func (l *Lease) keepCause(err error) {
+	l.logCause(err)
+	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork} // the job's own progress says more
+	if !addsNothing(err) && !slices.ContainsFunc(known, func(e error) bool { return e.Error() == err.Error() }) {
+		l.openLog().Keep(l.loop.c.wordsOf(err), l.sendsOutput())
+	}
+}
+
 // needsLog tells whether a function's error will not become the reason of a failure, or not all of it.
 func (w *worker) needsLog(lease *Lease, err error) bool {
-	if addsNothing(err) || !lease.sendsOutput() {
-		return false
-	}
+	return !addsNothing(err) && lease.sendsOutput() && (w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil)
+}
+
+func (w *worker) givesNoReason(lease *Lease, err error) bool {
 	if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock {
 		return false // see overdueWith
 	}
 	_, postpones := errors.AsType[retryAfterError](err)
-	return postpones || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil || len(err.Error()) > maxReason
+	return postpones || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil
 }
 
 // overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.

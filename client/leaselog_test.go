@@ -209,7 +209,7 @@ func TestABatchHasOneLogAndItsFailedItemsOneCopy(t *testing.T) {
 			return append(allDone(l[:2], nil), client.ItemResult{Lease: l[4], Err: client.RetryAfter(time.Second, errors.New("429"))}), errors.New("no memory")
 		}, "0 1 done", "1 1 done", "2 1 parked", "3 1 parked", "4 1 done", "4 1 postponed")
 		for i, shares := range []string{"", jobKey(0), "", jobKey(2)} {
-			if row := b.wantLog(jobKey(i), "loading\n"); row.SharesKey != shares || reports.Load() != 1 {
+			if row := b.wantLog(jobKey(i), "loading\n"); row.SharesKey != shares || reports.Load() != 2 { // the second learns that the log has kept the 429
 				t.Errorf("after %d reports the attempt is %v", reports.Load(), row)
 			}
 		}
@@ -310,6 +310,48 @@ func TestHoweverAnAttemptEndsItsCauseIsKept(t *testing.T) {
 					return []client.ItemResult{{Lease: l[0], Err: err}, {Lease: l[1], Done: done, Err: err}}, nil
 				})
 			})
+		}
+	}
+}
+
+func TestWithoutALogTheProgressKeepsACauseThatNoReasonHas(t *testing.T) {
+	t.Parallel()
+	stuck := errors.New("stuck")
+	type job = func(*jobBoard, *client.Lease) error
+	for name, test := range map[string]struct {
+		job      job
+		progress string
+	}{
+		"postponed": {func(*jobBoard, *client.Lease) error { return client.RetryAfter(time.Second, stuck) }, "stuck; retry after 1s; half"},
+		"deaf":      {func(*jobBoard, *client.Lease) error { time.Sleep(time.Minute); return stuck }, "stuck; half"},
+		"unaware":   {func(b *jobBoard, l *client.Lease) error { b.cancel(l.Key()); return stuck }, "stuck; half"},
+		"failed":    {func(*jobBoard, *client.Lease) error { return errors.New(strings.Repeat("x", 600)) }, "half"},
+		"cancelled": {func(b *jobBoard, l *client.Lease) error {
+			b.cancel(l.Key())
+			<-l.Lost()
+			return fmt.Errorf("%w", context.Cause(l.Context()))
+		}, "half"},
+	} {
+		for _, logs := range []string{"kept", "not kept", "not sent"} {
+			for _, keys := range [][]string{{"jobs/a"}, {"jobs/a", "jobs/b"}} {
+				synctest.Test(t, func(t *testing.T) {
+					settings := jobSettings(0, 0)
+					settings.KeepLogs = new(logs != "not kept")
+					b := newJobBoard(t, 1, 4, settings, keys...)
+					ctx, stop := context.WithCancel(t.Context())
+					defer stop()
+					opts := client.WorkOptions{Pattern: "jobs/*", TimeLimit: 5 * time.Second, NoLogs: logs == "not sent"}
+					_ = b.WorkBatch(ctx, opts, 2, func(_ context.Context, l []*client.Lease) ([]client.ItemResult, error) {
+						stop()
+						b.wantError(l[len(l)-1].Progress("half", nil), nil)
+						return nil, test.job(b, l[len(l)-1])
+					})
+					_, row := b.logOf(keys[len(keys)-1])
+					if logs == "kept" && row.Progress != "half" || logs != "kept" && strings.TrimPrefix(row.Progress, "the attempt exceeded its time limit of 5s: ") != test.progress {
+						t.Errorf("%s, %d items, logs are %s: the progress is %q", name, len(keys), logs, row.Progress)
+					}
+				})
+			}
 		}
 	}
 }

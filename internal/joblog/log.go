@@ -3,6 +3,7 @@ package joblog
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,8 +21,8 @@ type Log struct {
 	mu sync.Mutex
 	output
 	printedAt time.Time
-	midLine   bool // of standard error
 	cause     string
+	unkept    string // a cause that waits for the board to say whether it keeps output
 	ended     bool
 	offered   bool // the board may have some of the output
 	lastSent  bool
@@ -66,9 +67,7 @@ func (l *Log) print(stdout bool, p []byte) {
 	if len(p) == 0 {
 		return
 	}
-	if l.write(stdout, p); !stdout {
-		l.midLine = p[len(p)-1] != '\n'
-	}
+	l.write(stdout, p)
 	l.printedAt, l.ended, l.shares = time.Now(), false, nil
 	l.changed()
 }
@@ -83,10 +82,35 @@ func (l *Log) Explain(cause string) {
 	line := "raftboard: " + l.key + ": " + cause + "\n"
 	if l.cause = cause; l.shares != nil {
 		line = "raftboard: the output of this batch is in the log of " + l.shares.key + "\n" + line
-	} else if l.midLine {
+	} else if l.stdout.midLine || l.stderr.midLine {
 		line = "\n" + line
 	}
 	l.print(false, []byte(line))
+}
+
+// Keep puts a cause in front of the progress, which every board stores. If the cause is logged too, that
+// happens only on a board that keeps no output.
+func (l *Log) Keep(cause string, logged bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.unkept = cause; !logged {
+		l.settleCause(true)
+	}
+	l.detailsChanged()
+}
+
+// settleCause tells whether it has changed the progress. It is called with l.mu held.
+func (l *Log) settleCause(logsOff bool) bool {
+	text := l.unkept
+	if l.unkept = ""; text == "" || !logsOff || l.progress != nil && strings.HasPrefix(*l.progress, text) {
+		return false
+	}
+	if l.progress != nil {
+		text += "; " + *l.progress
+	}
+	l.progress = new(strings.ToValidUTF8(text[:min(len(text), boardpb.MaxProgressBytes)], ""))
+	l.detailsChanged()
+	return true
 }
 
 // Progress sets the text, unless it is empty, and the given counts. It changes nothing if there would be too many names.
@@ -133,7 +157,7 @@ func (l *Log) Copy(other *Log) {
 	list := l.r.link.Secrets()
 	other.mu.Lock()
 	other.mask(list, false)
-	out, at, midLine, progress := other.output, other.printedAt, other.midLine, other.progress
+	out, at, progress := other.output, other.printedAt, other.progress
 	other.mu.Unlock()
 	out.turns, out.stdout.raw, out.stderr.raw, out.stdout.sent, out.stderr.sent = nil, nil, nil, 0, 0
 	l.mu.Lock()
@@ -141,7 +165,7 @@ func (l *Log) Copy(other *Log) {
 	if l.printed() {
 		return
 	}
-	if l.output, l.printedAt, l.midLine, l.shares = out, at, midLine, nil; l.progress == nil {
+	if l.output, l.printedAt, l.shares = out, at, nil; l.progress == nil {
 		l.progress = progress
 	}
 	l.detailsChanged()
@@ -248,6 +272,6 @@ func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.riding, l.completed = l.riding-1, l.completed || accepted && completes
-		l.returned(p, accepted && (carried || p.report == nil))
+		l.returned(p, accepted && (carried || p.report == nil) && l.unkept == "") // only a Report's answer says whether logs are off
 	}
 }

@@ -57,6 +57,20 @@ func TestTheCutOfALongOutputShowsNoPartOfASecret(t *testing.T) {
 	}
 }
 
+func TestTheCauseHasTheLastLineToItself(t *testing.T) {
+	for _, text := range []string{"waiting\n", "waiting", "waiting for DNS"} { // the S could begin a secret
+		for _, stdout := range []bool{false, true} {
+			l := unlinked().Open(nil, "k", 1)
+			l.Print(stdout, []byte(text))
+			l.mask(l.r.link.Secrets(), true)
+			l.Explain("cancelled")
+			if report, _ := l.Ride(false); textOf(report.Output) != strings.TrimSpace(text)+"\nraftboard: k: cancelled\n" {
+				t.Errorf("after %q the log is %q", text, textOf(report.Output))
+			}
+		}
+	}
+}
+
 func TestEndlessOutputAllocatesNothing(t *testing.T) {
 	for _, size := range []int{20, 32 << 10, 1 << 20} {
 		l, data := unlinked().Open(nil, "k", 1), make([]byte, size)

@@ -21,6 +21,7 @@ type stream struct {
 	raw            []byte // ends at written, and begins early enough to show a secret that reaches past taken
 	written, taken uint64 // in the bytes of the job
 	end, sent      uint64 // in the bytes of the board
+	midLine        bool
 }
 
 // turn says how far one stream had got when the other went on.
@@ -40,7 +41,7 @@ func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 }
 
 func (o *output) write(stdout bool, p []byte) {
 	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin
-	s.written += uint64(len(p))
+	s.written, s.midLine = s.written+uint64(len(p)), p[len(p)-1] != '\n'
 	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
 		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
 	}
@@ -72,7 +73,8 @@ func (o *output) mask(list secrets.List, more bool) {
 			pieces, s.taken, s.end = append(pieces, piece), to, logtail.End(piece)
 		}
 	}
-	o.tail, o.turns = logtail.Append(o.tail, pieces...), o.turns[:0]
+	o.tail = logtail.Append(o.tail, pieces...)
+	o.turns = slices.DeleteFunc(o.turns, func(t turn) bool { return t.until <= o.stream(t.stdout).taken })
 	for _, s := range []*stream{&o.stdout, &o.stderr} {
 		s.raw = slices.Clone(lastOf(s.raw, 2*o.margin))
 	}

@@ -161,7 +161,7 @@ func (r *Reporter) round(ctx context.Context, goals map[*Log]uint64) (anyDue boo
 	for _, p := range parcels {
 		p.log.mu.Lock()
 		p.log.refusal = refusalOf(res, p.log)
-		p.log.returned(p, err == nil)
+		p.log.returned(p, err == nil && !p.log.settleCause(res.GetField() == boardpb.FieldLogsOff))
 		p.log.mu.Unlock()
 	}
 	return true, err

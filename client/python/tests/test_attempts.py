@@ -98,6 +98,31 @@ def test_secrets_stay_on_the_machine(board, connect, monkeypatch, send_logs):
     assert log.text.startswith("WARNING: *** of /etc/my/token\nTraceback") if send_logs else not log.text
 
 
+@pytest.mark.parametrize("name", ["DB_PASS", "SSHPASS", "GPG_PASSPHRASE", "MYSQL_PWD"])
+def test_the_short_names_of_passwords_count(board, monkeypatch, name):
+    monkeypatch.setenv(name, "abcdefgh")
+    monkeypatch.setenv("PWD", "/home/ann")
+    with board.claim("claims/0") as lease:
+        lease.logger.info("abcdefgh in /home/ann")
+    assert board.logs("claims/0").text == "*** in /home/ann\n"
+
+
+@pytest.mark.parametrize("logs", ["kept", "not kept", "not sent"])
+def test_without_a_log_the_progress_keeps_a_cause_that_no_reason_has(board, work, configure, logs):
+    def job(lease):
+        lease.progress("half")
+        if lease.generation == 1:
+            raise RetryAfter(0, "busy") from OSError("429")
+        raise ValueError("bad")
+
+    if logs == "not kept":
+        configure("keep_logs=0")
+    post(board)
+    work(job, {"send_logs": logs != "not sent"})
+    cause = "" if logs == "kept" else "RetryAfter: try again in 0 s: busy; OSError: 429; "
+    assert [attempt.progress for attempt in board.logs("claims/0").attempts] == ["half", cause + "half"]
+
+
 class Unprintable(Exception):
     def __str__(self):
         raise ValueError

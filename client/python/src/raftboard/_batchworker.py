@@ -120,6 +120,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):
                     hold.journal.write_cause(outcome, f"{hold.name}: ")
+                    hold.keep_cause(outcome)
             fatal = next((outcome for outcome in outcomes if isinstance(outcome, StopWork)), None)
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TypeVar
 
-from ._causes import Permanent, describe, is_clean_exit, is_interruption, postponement
+from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._journal import Journal
@@ -123,6 +123,13 @@ class Hold:
         """A key that serves as a lock gets no log unless its holder writes one."""
         if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
             self.journal.write_cause(cause)
+            self.keep_cause(cause)
+
+    def keep_cause(self, cause: BaseException) -> None:
+        """Only a failure has a reason on the board."""
+        has_no_reason = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
+        if has_no_reason and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
+            self.journal.keep_cause(cause)
 
     def close_journal(self) -> None:
         self.journal.close(last=self.ended != "detached")

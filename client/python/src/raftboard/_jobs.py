@@ -123,7 +123,9 @@ class JobThreads:
         if not outcome.done():
             thread.jobs.put(None)
             log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.name)
-            raise TimeoutError(f"the job did not stop in time, and is here:\n{thread.stack()}")
+            late = TimeoutError("the job did not stop in time")
+            late.add_note(f"It is here:\n{thread.stack()}")  # A note goes only to the log.
+            raise late
         if interrupted:  # The exception may still be on its way, and must not hit the next job.
             thread.jobs.put(None)
             raise TimeoutError("the worker has interrupted the job") from outcome.exception()

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ._causes import is_clean_exit
+from ._causes import describe, is_clean_exit
 from ._engine import now
 from ._masking import masked, secrets_in_environment
 from ._records import Object, given
@@ -52,6 +52,7 @@ class Journal:
         self._changes = self._changes_sent = 0  # Of all but the output.
         self._last = self._last_sent = False
         self._cause: BaseException | None = None
+        self._unkept = ""  # A cause that waits for the board to say whether it keeps output.
         self._carrier: Journal | None = None  # It has the log and the progress of this one's batch.
         self._untold: Sequence[Journal] = ()  # They name this one as their carrier once it has something to show.
 
@@ -91,6 +92,23 @@ class Journal:
         elif cause is not self._cause and not is_clean_exit(cause):
             self._cause = cause
             self.write(prefix + "".join(traceback.format_exception(cause)))
+
+    def keep_cause(self, cause: BaseException) -> None:
+        """Where there is no log, put a cause in front of the progress, which every board stores."""
+        causes = (describe(one) for one in (cause, cause.__cause__) if one is not None)
+        text = self.line("; ".join(causes))
+        with self._lock:
+            self._unkept = text
+        if not self._session.config.send_logs:
+            self.settle_cause(logs_off=True)
+        self._announce()
+
+    def settle_cause(self, *, logs_off: bool) -> None:
+        with self._lock:
+            cause, self._unkept = self._unkept, ""
+            if logs_off and not (self._progress or "").startswith(cause):
+                self._progress = self.line(f"{cause}; {self._progress}" if self._progress else cause)
+                self._changes += 1
 
     def progress(self, text: str | None, counts: Mapping[str, float]) -> None:
         for name, value in counts.items():
@@ -154,7 +172,7 @@ class Journal:
 
     @property
     def has_changes(self) -> bool:
-        return self._changes > self._changes_sent
+        return self._changes > self._changes_sent or bool(self._unkept)
 
     @property
     def has_news(self) -> bool:

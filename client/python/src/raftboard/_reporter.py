@@ -99,13 +99,18 @@ class Reporter:
                 if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
                     await self._post(reports)
             except (Unavailable, RateLimited):  # The renewals report an outage.
-                self.delivered(report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
+                self._settle(report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
                 return False
             except Error as error:
                 self._refused(error)
             self._unanswered = set()
-            self.delivered(reports)
+            self._settle(reports)
             return bool(reports)
+
+    def _settle(self, reports: Iterable[Report]) -> None:
+        for report in reports:
+            report.journal.settle_cause(logs_off=self._logs_off_at > -math.inf)
+            self.delivered([report])
 
     async def _post(self, reports: Sequence[Report]) -> None:
         began, filled = now(), sum(report.journal.unsent_bytes for report in reports) >= self._room
