@@ -36,7 +36,9 @@ install_tools() {
   debian_tool tinyproxy-bin 1.11.1
   browser_tools
   TEST_PYTHON=$(python_tools >&2 && command -v python)
-  export TEST_PYTHON
+  TEST_NODE=$(python_tools >&2 && command -v node)
+  TEST_NODE_MODULES=$(python_tools >&2 && npm_tools ui >&2 && echo "$node_modules")
+  export TEST_PYTHON TEST_NODE TEST_NODE_MODULES
   hash ip curl perl 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl perl
 }
 
