@@ -89,13 +89,18 @@ func costOfJob(b *testing.B, rows int) (cost jobCost) {
 
 	serving, err := bench.CPUTime(s.Nodes[0].PID())
 	s.check(err)
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Nodes[0].PID()))
-	s.check(err)
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	_, err = fmt.Sscan(peak, &cost.nodeKiB)
-	s.check(err)
+	cost.nodeKiB = s.peakKiB(s.Nodes[0].PID())
 	cost.cpu = serving + posting + working
 	b.Logf("%d rows: the node took %.1f s and %d MiB, the post %.1f s and %d MiB, the workers %.1f s",
 		rows, serving.Seconds(), cost.nodeKiB>>10, posting.Seconds(), cost.postKiB>>10, working.Seconds())
 	return cost
+}
+
+func (s *scale) peakKiB(pid int) (kib int64) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	s.check(err)
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	_, err = fmt.Sscan(peak, &kib)
+	s.check(err)
+	return kib
 }
