@@ -80,7 +80,7 @@ type summed[V any] struct {
 }
 
 func newTable[V any](g *garbage, m *meter) *Table[V] {
-	return &Table[V]{records: map[string]*summed[V]{}, dirty: true, garbage: g, meter: m}
+	return &Table[V]{dirty: true, garbage: g, meter: m}
 }
 
 // find is the record of a key in a table without a directory, or nil.
@@ -142,6 +142,9 @@ func (t *Table[V]) link(key string, v *version[V]) {
 			key, r = all.key, t.part(all)
 		} else {
 			t.last.record = new(summed[V])
+			if t.records == nil { // most tables of a board stay empty
+				t.records = map[string]*summed[V]{}
+			}
 			t.records[key], r = t.last.record, &t.last.record.Record
 		}
 		t.index.Add(key, r)
