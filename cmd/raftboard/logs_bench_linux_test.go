@@ -123,7 +123,7 @@ func floodTheLog(c jobCluster) {
 	c.b.ReportMetric(float64(nodeAfter-nodeBefore)/1024, "node-growth-MiB")
 }
 
-// compareSilentItems runs two versions in turn. The CPU time is that of the nodes, the worker and its commands.
+// compareSilentItems runs two versions at once, so that both meet the same noise. The CPU time is that of the nodes, the worker and its commands.
 func compareSilentItems(b *testing.B) {
 	old, current, found := strings.Cut(*logsBinaries, ",")
 	if !found {
@@ -138,21 +138,31 @@ func compareSilentItems(b *testing.B) {
 		const rounds = 15
 		var ratios []float64
 		var entries [2]float64
+		var ofNodes, ofWorker [2]time.Duration
 		for round := range rounds {
 			var cpu [2]time.Duration
+			var workers [2]*exec.Cmd
+			for i, c := range clusters {
+				workers[i] = c.worker(fmt.Sprint(load.name, round), load.items, load.args...)
+			}
 			for _, i := range []int{round % 2, 1 - round%2} {
-				c := clusters[i]
-				worker := c.worker(fmt.Sprint(load.name, round), load.items, load.args...)
-				cpuBefore, _, entriesBefore := c.used()
-				c.check(worker.Run())
-				cpuAfter, _, entriesAfter := c.used()
-				cpu[i] = cpuAfter - cpuBefore + worker.ProcessState.UserTime() + worker.ProcessState.SystemTime()
-				entries[i] += float64(entriesAfter - entriesBefore)
+				spent, _, applied := clusters[i].used()
+				cpu[i], entries[i] = -spent, entries[i]-float64(applied)
+				clusters[i].check(workers[i].Start())
+			}
+			for i, c := range clusters {
+				c.check(workers[i].Wait())
+			}
+			for i, c := range clusters {
+				spent, _, applied := c.used()
+				own := workers[i].ProcessState.UserTime() + workers[i].ProcessState.SystemTime()
+				ofNodes[i], ofWorker[i] = ofNodes[i]+cpu[i]+spent, ofWorker[i]+own
+				cpu[i], entries[i] = cpu[i]+spent+own, entries[i]+float64(applied)
 			}
 			ratios = append(ratios, cpu[1].Seconds()/cpu[0].Seconds())
 		}
 		slices.Sort(ratios)
-		b.Logf("%s: the ratios of CPU time are %.2f", load.name, ratios)
+		b.Logf("%s: the ratios of CPU time are %.2f; the nodes took %v, and the workers %v", load.name, ratios, ofNodes, ofWorker)
 		b.ReportMetric(ratios[rounds/2], load.name+"-x-cpu")
 		b.ReportMetric(entries[1]/entries[0], load.name+"-x-entries")
 	}
