@@ -3,8 +3,11 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
+	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 )
@@ -85,17 +88,24 @@ func TestARetryPassesTheWaitingSlotOfTheWorkerThatFailedIt(t *testing.T) {
 }
 
 func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
-	for name, begin := range map[string]func(r *queueRig) *queueRig{
-		"beside a healthy worker": func(r *queueRig) *queueRig { r.slot("b", "2", ""); return r.slot("a", "1", "") },
-		"alone, if it asks to":    func(r *queueRig) *queueRig { return r.slot("a", "1", "backs_off_alone: true") },
+	long := []int64{1, 2, 4, 8, 16, 32, 60, 60}
+	for name, c := range map[string]struct {
+		process string
+		other   func(r *queueRig)
+		pauses  []int64
+	}{
+		"beside a worker that succeeds": {"", func(r *queueRig) { b := r.slot("b", "2", ""); b.ends("complete", b.must("claim claims/19")) }, long},
+		"beside a worker that may hang": {"", func(r *queueRig) { r.slot("b", "2", "") }, []int64{1, 2, 4, 4, 4, 4, 4, 4}},
+		"alone, if it asks to":          {"backs_off_alone: true", func(*queueRig) {}, long},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := begin(queueOfItems(t, 20))
+			a := queueOfItems(t, 20).slot("a", "1", c.process)
 			for range 5 {
 				a.ends("fail", a.claimForADay())
 			}
+			c.other(a)
 			a.twin = a.restored()
-			for _, seconds := range []int64{1, 2, 4, 8, 16, 32, 60, 60} {
+			for _, seconds := range c.pauses {
 				shown := insight.ProcessesOf(a.board(), "")["w1"][0]
 				if got := a.gets(boardpb.FieldBackingOff); got.RetryAfterMs != seconds*1000 || !shown.BackingOff || shown.Place.Host != "a" {
 					t.Fatalf("got %v and %v, want a pause of %d s", got, shown, seconds)
@@ -244,4 +254,29 @@ func TestAWorkerThatStaysBrokenUsesUpOneItemAnHourAtMost(t *testing.T) {
 	for range 26 {
 		broken.ends("complete", broken.claimForADay())
 	}
+}
+
+func TestWhySaysWhichWorkerAnItemWaitsFor(t *testing.T) {
+	r := queueOfItems(t, 6)
+	says := func(key, what, about string, endsIn int64) {
+		t.Helper()
+		rows, _ := board.Why(r.board(), key)
+		if !slices.ContainsFunc(rows, func(row board.WhyRow) bool {
+			return row.What == what && strings.Contains(row.About, about) && row.EndsIn == endsIn
+		}) {
+			t.Errorf("want %s with %q for %d ms in %+v", what, about, endsIn, rows)
+		}
+	}
+	says("claims/0", "unserved", "no worker", 0)
+	a := r.slot("a", "1", "pid: 7 slot: 0")
+	r.slot("b", "2", "pid: 8")
+	grant := a.gets("claims/0")
+	says("claims/0", "runs", "on a (process 7), slot 0", 0)
+	a.ends("fail", grant)
+	says("claims/0", "retry", "to the one on b (process 8)", 3_600_000)
+	for range 4 {
+		a.ends("fail", a.claimForADay())
+	}
+	says("claims/5", "failing", "after 5 failures", 1000)
+	a.must("claim claims/0")
 }

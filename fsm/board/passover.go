@@ -25,7 +25,8 @@ func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pat
 		return passedOver(o, boardpb.FieldBackingOff, cmp.Or(pauseMs, askAgainMs))
 	}
 	leaves := func(key string) bool {
-		return crew.LeavesToOthers(worker, key, o.MaxAttempts, x.Space(key).MaxAttempts)
+		better, _ := crew.LeavesTo(worker, key, o.MaxAttempts, x.Space(key).MaxAttempts)
+		return better != nil
 	}
 	if leaves(key) {
 		key = x.FirstClaimableExcept(p, spaces, Caller(x), o.After, leaves)

@@ -33,9 +33,9 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		if backsOff, pauseMs := crew.BackOff(w); backsOff {
 			rows = append(rows, WhyRow{What: "failing", Who: w.Principal, EndsIn: pauseMs, Wording: hint.New("{who}"),
 				About: fmt.Sprintf("the worker %s backs off after %d failures in a row", placeOf(w.Process), b.FailureStreak(w).Failures)})
-		} else if crew.LeavesToOthers(w, l.Key, 1) { // only a claim has the worker's limit
-			rows = append(rows, WhyRow{What: "retry", Who: w.Principal, Wording: hint.New("{logs $key}", l.Key),
-				About: fmt.Sprintf("the worker %s may leave it to one that has not failed it", placeOf(w.Process))})
+		} else if better, waitMs := crew.LeavesTo(w, l.Key, 1); better != nil { // only a claim has the limit, so this is the longest wait
+			rows = append(rows, WhyRow{What: "retry", Who: w.Principal, EndsIn: waitMs, Wording: hint.New("{who}"),
+				About: fmt.Sprintf("the worker %s may leave it to the one %s, which has not failed it", placeOf(w.Process), placeOf(better.Process))})
 		}
 	})
 	return rows

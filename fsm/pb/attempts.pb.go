@@ -711,7 +711,8 @@ type FailureStreak struct {
 	Probes          uint32                 `protobuf:"varint,8,opt,name=probes,proto3" json:"probes,omitempty"`                    // the items that it has been given while it backed off
 	ProbeKey        string                 `protobuf:"bytes,9,opt,name=probe_key,json=probeKey,proto3" json:"probe_key,omitempty"` // the last of them
 	ProbeGeneration uint64                 `protobuf:"varint,10,opt,name=probe_generation,json=probeGeneration,proto3" json:"probe_generation,omitempty"`
-	OthersTMs       int64                  `protobuf:"varint,11,opt,name=others_t_ms,json=othersTMs,proto3" json:"others_t_ms,omitempty"` // when somebody who is no worker last completed an item of the pattern
+	OthersTMs       int64                  `protobuf:"varint,11,opt,name=others_t_ms,json=othersTMs,proto3" json:"others_t_ms,omitempty"`                 // when somebody who is no worker last completed an item of the pattern
+	OthersSucceeded bool                   `protobuf:"varint,12,opt,name=others_succeeded,json=othersSucceeded,proto3" json:"others_succeeded,omitempty"` // anybody has completed one since this worker began to back off
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -823,6 +824,13 @@ func (x *FailureStreak) GetOthersTMs() int64 {
 	return 0
 }
 
+func (x *FailureStreak) GetOthersSucceeded() bool {
+	if x != nil {
+		return x.OthersSucceeded
+	}
+	return false
+}
+
 var File_fsm_pb_attempts_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_attempts_proto_rawDesc = "" +
@@ -897,7 +905,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06values\x18\x02 \x03(\x01R\x06values\"\xaa\x02\n" +
+	"\x06values\x18\x02 \x03(\x01R\x06values\"\xd5\x02\n" +
 	"\rFailureStreak\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x12\n" +
@@ -910,7 +918,8 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\tprobe_key\x18\t \x01(\tR\bprobeKey\x12)\n" +
 	"\x10probe_generation\x18\n" +
 	" \x01(\x04R\x0fprobeGeneration\x12\x1e\n" +
-	"\vothers_t_ms\x18\v \x01(\x03R\tothersTMsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\vothers_t_ms\x18\v \x01(\x03R\tothersTMs\x12)\n" +
+	"\x10others_succeeded\x18\f \x01(\bR\x0fothersSucceededB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attempts_proto_rawDescOnce sync.Once

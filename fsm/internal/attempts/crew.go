@@ -13,6 +13,8 @@ const (
 	suspectAfter   = 5 // different items that a worker has failed in a row
 	firstPauseMs   = 1000
 	longestPauseMs = 60_000
+	// While nobody else has completed an item, the others may hang and the items may be bad.
+	doubtfulPauseMs = 4000
 
 	// A failed item waits so long for a better worker. Its last attempt waits longer, because the others may be
 	// busy with long jobs while a broken machine is always free.
@@ -34,19 +36,24 @@ type member struct {
 	suspect bool
 }
 
-// anyServes tells whether a worker that fits may take an item.
-func (c *Crew) anyServes(key string, fits func(member) bool) bool {
+// find returns a worker that fits and may take an item, or nil.
+func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
 	if c.members == nil {
 		c.Board.Workers(func(l *boardpb.Loop) {
 			c.members = append(c.members, member{l, patternOf(l.Process.Pattern), isSuspect(c.Board.FailureStreak(l))})
 		})
 	}
 	item := c.Board.Lease(key)
-	return slices.ContainsFunc(c.members, func(m member) bool { return fits(m) && m.pattern.Match(key) && item.MayGoTo(m.loop.Principal) })
+	for _, m := range c.members {
+		if fits(m) && m.pattern.Match(key) && item.MayGoTo(m.loop.Principal) {
+			return m.loop
+		}
+	}
+	return nil
 }
 
 // Serves tells whether any worker takes an item.
-func (c *Crew) Serves(key string) bool { return c.anyServes(key, func(member) bool { return true }) }
+func (c *Crew) Serves(key string) bool { return c.find(key, func(member) bool { return true }) != nil }
 
 // BackOff tells whether a worker gets only one item at a time, and how long it must still pause.
 func (c *Crew) BackOff(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
@@ -55,10 +62,14 @@ func (c *Crew) BackOff(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
 		return false, 0
 	}
 	othersSucceed := s.OthersTMs > 0 && now-s.OthersTMs < longestPauseMs
-	if !worker.Process.BacksOffAlone && !othersSucceed && !c.anyServes(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.suspect }) {
+	if !worker.Process.BacksOffAlone && !othersSucceed && c.find(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.suspect }) == nil {
 		return false, 0 // nobody does better, so the items are to blame
 	}
-	return true, max(0, s.TMs+min(int64(firstPauseMs)<<min(s.Probes, 16), longestPauseMs)-now)
+	longest := int64(doubtfulPauseMs)
+	if s.OthersSucceeded || worker.Process.BacksOffAlone {
+		longest = longestPauseMs
+	}
+	return true, max(0, s.TMs+min(int64(firstPauseMs)<<min(s.Probes, 16), longest)-now)
 }
 
 // Probing tells whether a worker still holds the one item that it got while it backed off.
@@ -75,12 +86,13 @@ func NoteProbe(x *state.Txn, worker *boardpb.Loop, granted *boardpb.Result) {
 	x.PutFailureStreak(s)
 }
 
-// LeavesToOthers tells whether a worker passes over an item. The limits are those of its attempts, where 0 is none.
-func (c *Crew) LeavesToOthers(worker *boardpb.Loop, key string, limits ...uint32) bool {
+// LeavesTo returns a better worker for which this one passes over an item, or nil, and for how much longer.
+// The limits are those of the item's attempts, where 0 is none.
+func (c *Crew) LeavesTo(worker *boardpb.Loop, key string, limits ...uint32) (better *boardpb.Loop, waitMs int64) {
 	l := c.Board.Lease(key)
 	failed := failuresOf(c.Board, l)
 	if len(failed) == 0 {
-		return false
+		return nil, 0
 	}
 	streak, until := c.Board.FailureStreak(worker), failed[0].RetryTMs+retryWaitMs
 	if l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED && slices.ContainsFunc(limits, func(limit uint32) bool { return limit > 0 && used(l)+1 >= limit }) {
@@ -90,7 +102,10 @@ func (c *Crew) LeavesToOthers(worker *boardpb.Loop, key string, limits ...uint32
 		}
 	}
 	mine := member{loop: worker, suspect: isSuspect(streak)}.risk(failed)
-	return mine > 0 && c.Board.T() < until && c.anyServes(key, func(m member) bool { return !m.suspect && m.risk(failed) < mine })
+	if mine == 0 || c.Board.T() >= until {
+		return nil, 0
+	}
+	return c.find(key, func(m member) bool { return !m.suspect && m.risk(failed) < mine }), until - c.Board.T()
 }
 
 // risk ranks how likely a worker is to fail an item again.

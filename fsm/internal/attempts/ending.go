@@ -36,10 +36,11 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 		x.PutAttemptLog(log)
 	}
 	switch isWorker := loop.GetProcess().GetWorkerId() != ""; {
-	case completed && isWorker:
-		endStreak(x, loop)
 	case completed:
-		noteSuccessOfAnother(x, l.Key)
+		if isWorker {
+			endStreak(x, loop)
+		}
+		noteSuccess(x, l.Key, isWorker)
 	case e.Failed && isWorker:
 		extendStreak(x, l, loop)
 	}
@@ -58,12 +59,16 @@ func endStreak(x *state.Txn, loop *boardpb.Loop) {
 	}
 }
 
-// noteSuccessOfAnother is for agents, scripts and older workers, which the board does not know to serve a queue.
-func noteSuccessOfAnother(x *state.Txn, key string) {
+// noteSuccess tells the failing workers that an item of their queue can be done. They keep the time only for agents,
+// scripts and older workers, which the board does not know to serve a queue.
+func noteSuccess(x *state.Txn, key string, byWorker bool) {
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
-		if (s.OthersTMs == 0 || x.T()-s.OthersTMs >= firstPauseMs) && patternOf(s.Pattern).Match(key) {
+		timeIsOld := !byWorker && (s.OthersTMs == 0 || x.T()-s.OthersTMs >= firstPauseMs)
+		if (timeIsOld || isSuspect(s) && !s.OthersSucceeded) && patternOf(s.Pattern).Match(key) {
 			s = proto.CloneOf(s)
-			s.OthersTMs = x.T()
+			if s.OthersSucceeded = isSuspect(s); timeIsOld {
+				s.OthersTMs = x.T()
+			}
 			x.PutFailureStreak(s)
 		}
 	})
