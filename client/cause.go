@@ -51,7 +51,11 @@ func addsNothing(err error) bool {
 // logCause keeps an error that no reason carries whole.
 func (l *Lease) logCause(err error) {
 	if !addsNothing(err) && l.sendsOutput() {
-		l.openLog().Explain(l.loop.c.wordsOf(err))
+		words := l.loop.c.wordsOf(err)
+		if words == ErrItemCancelled.Error() { // the item may be back in the queue
+			words = "this attempt was cancelled, with its item or by a retry of a prerequisite"
+		}
+		l.openLog().Explain(words)
 	}
 }
 

@@ -355,3 +355,25 @@ func TestWithoutALogTheProgressKeepsACauseThatNoReasonHas(t *testing.T) {
 		}
 	}
 }
+
+func TestTheReasonOfEachEndingIsMasked(t *testing.T) {
+	const secret = "sk-0123456789"
+	t.Setenv("PROVIDER_API_KEY", secret)
+	onNewBoard(t, 1, 3, func(t *testing.T, b *jobBoard) {
+		ctx := t.Context()
+		for _, end := range []func(*client.Lease) (*boardpb.Result, error){
+			func(l *client.Lease) (*boardpb.Result, error) { return l.Fail(ctx, secret, time.Hour) },
+			func(l *client.Lease) (*boardpb.Result, error) { return l.Park(ctx, secret) },
+			func(l *client.Lease) (*boardpb.Result, error) { return b.lead().ForceRelease(ctx, l.Key(), secret) },
+		} {
+			loop, err := b.agent("w2").OpenLoop(ctx, client.LoopOptions{})
+			b.wantError(err, nil)
+			l := b.claimBatch(ctx, loop, 1, 1)[0]
+			_, err = end(l)
+			b.wantError(err, nil)
+			if reason := b.wantLog(l.Key(), "").Reason; !strings.HasSuffix(reason, "***") {
+				t.Errorf("the reason of %s is %q", l.Key(), reason)
+			}
+		}
+	})
+}

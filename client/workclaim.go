@@ -93,7 +93,7 @@ func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Durat
 		return leases, 0, err
 	}
 	if res.Field == boardpb.FieldBackingOff && !w.backsOff.Swap(true) {
-		w.report(errors.New(res.Message))
+		w.report(explained{res.Message, &Error{Result: res}})
 	}
 	return nil, min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause), nil
 }

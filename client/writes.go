@@ -98,7 +98,7 @@ func (w writes) Unpark(ctx context.Context, key string) (*boardpb.Result, error)
 
 // ForceRelease fences the holder of a key off and frees it (operator).
 func (w writes) ForceRelease(ctx context.Context, key, reason string) (*boardpb.Result, error) {
-	op := &boardpb.ForceRelease{Key: key, Reason: reason}
+	op := &boardpb.ForceRelease{Key: key, Reason: w.c.secrets().Mask(reason)}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 }
 

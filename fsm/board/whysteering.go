@@ -159,3 +159,23 @@ func whyWaitedFor(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	return rows
 }
+
+// whyOutdated names the first few prerequisites whose results were sent back after an item had begun with them.
+func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	if !b.AtLevel(state.Level4) || l.State != done && l.State != held {
+		return nil
+	}
+	named := map[string]bool{}
+	for i, entry := range slices.Concat(l.Needs, l.After) {
+		p, _ := state.ParsePattern(entry)
+		b.ItemsUnder(p, nil, func(used *boardpb.Lease) bool {
+			if len(rows) < whyWaiting && used.Generation > 0 && !named[used.Key] && state.Covers(p, used) && Outdates(used, l, false, i >= len(l.Needs)) {
+				key := strings.Clone(used.Key)
+				named[key] = true
+				rows = append(rows, WhyRow{What: "outdated", About: "it rests on a result of " + key + " that was sent back", Wording: hint.New("{retry-dependents $key}", key)})
+			}
+			return len(rows) < whyWaiting
+		})
+	}
+	return rows
+}

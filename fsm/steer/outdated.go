@@ -28,24 +28,6 @@ func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
 	return source{item: l, goesBack: goesBack, walks: r.x.WaitersOf(l)}
 }
 
-// outdates tells whether a done or held item, which needs the source or comes after it, has a result that does not stand.
-func (s *source) outdates(user *boardpb.Lease, isAfter bool) bool {
-	l := s.item
-	if l.Status() == done && !s.goesBack && !state.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
-		return false
-	}
-	if !isAfter {
-		return state.IsPrerequisite(l, user)
-	}
-	// It may have begun before the source was posted, or while that was parked.
-	for _, p := range l.Previous {
-		if !state.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
-			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
-		}
-	}
-	return len(l.Previous) == state.MaxPrevious // the attempt that it saw is no longer listed
-}
-
 // nextOutdated returns another item that a source makes outdated, or nil. A step gets each item once.
 func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 	for ; len(s.walks) > 0; s.walks, s.passed = s.walks[1:], false {
@@ -59,7 +41,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 			}
 			switch user := r.x.Lease(key); {
 			case user.Status() != done && user.Status() != held:
-			case s.outdates(user, walk.IsAfter):
+			case board.Outdates(s.item, user, s.goesBack, walk.IsAfter):
 				r.found[key] = true
 				return user
 			default:
@@ -106,7 +88,7 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 		if r.items.DryRun {
 			went = key < r.items.From && r.selects(l) && l.Status() == done && r.mayChange(l)
 		}
-		return went && (&source{item: l, goesBack: true}).outdates(user, isAfter)
+		return went && board.Outdates(l, user, true, isAfter)
 	}
 	return slices.ContainsFunc(user.Needs, func(key string) bool { return wentBack(key, false) }) ||
 		slices.ContainsFunc(user.After, func(entry string) bool {

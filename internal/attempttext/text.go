@@ -66,6 +66,9 @@ func Course(a *wirepb.AttemptRow) string {
 		text += " after " + span(a.RanMs)
 	}
 	cause := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(a.EndedBy.String(), "ENDED_BY_")), "_", " ")
+	if a.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(a.Reason, "stopped by ") { // see board.Redo
+		cause = "requeued"
+	}
 	return text + ": " + cause + labelled(": ", brief(a.Reason))
 }
 
@@ -113,7 +116,9 @@ func LastToPrint(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
 
 // Caveats says in what ways a log is not simply what its attempt printed.
 func Caveats(a *wirepb.AttemptRow) (notes []string) {
-	if a.SharesKey != "" {
+	if a.SharesKey != "" && a.LogGone {
+		notes = append(notes, "its batch's log went with "+a.SharesKey+" if that item was removed, as by a purge; otherwise the board needed the room")
+	} else if a.SharesKey != "" {
 		notes = append(notes, "it shares one log with its batch, which is shown to those who may read "+a.SharesKey)
 	}
 	if a.StdoutIsResult {
@@ -122,7 +127,7 @@ func Caveats(a *wirepb.AttemptRow) (notes []string) {
 	if a.Rejected {
 		notes = append(notes, "a hook rejected a part of its log")
 	}
-	if a.LogGone {
+	if a.LogGone && a.SharesKey == "" {
 		notes = append(notes, "if it had a log, the board has dropped that to make room for newer ones")
 	}
 	return notes

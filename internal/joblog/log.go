@@ -204,7 +204,7 @@ type parcel struct {
 // It is called with l.mu held.
 func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	p := parcel{log: l, changes: changes}
-	isResult := l.fromStdout && (completes || l.completed)
+	isResult := l.fromStdout && l.stdout.written > 0 && (completes || l.completed)
 	pieces, printed := l.unsent(!isResult), l.stdout.written+l.stderr.written
 	switch {
 	case sizeOf(pieces) <= room:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -125,5 +126,19 @@ func BenchmarkPrint(b *testing.B) {
 				l.Print(false, data)
 			}
 		})
+	}
+}
+
+func TestAColoredSecretIsMaskedWhereverItIsSplit(t *testing.T) {
+	endless := "S" + strings.Repeat("\x1b[m", 3000)
+	for text, want := range map[string]string{"\x1b[1m<SE\x1b[01;31m\x1b[KCR\x1b(B\x1b[m\x1b[KET-ONE\x1b[m>": "\x1b[1m<***\x1b[m>", endless: endless} {
+		l := unlinked().Open(nil, "k", 1)
+		for part := range slices.Chunk([]byte(text), 1+len(text)/100) {
+			l.Print(false, part)
+			l.mask(l.r.link.Secrets(), true)
+		}
+		if report, _ := l.Ride(false); textOf(report.Output) != want {
+			t.Errorf("%.80q became %.80q", text, textOf(report.Output))
+		}
 	}
 }

@@ -40,7 +40,7 @@ func (o *output) stream(stdout bool) *stream {
 func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 }
 
 func (o *output) write(stdout bool, p []byte) {
-	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin
+	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin+secrets.ColorBytes
 	s.written, s.midLine = s.written+uint64(len(p)), p[len(p)-1] != '\n'
 	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
 		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
@@ -76,7 +76,11 @@ func (o *output) mask(list secrets.List, more bool) {
 	o.tail = logtail.Append(o.tail, pieces...)
 	o.turns = slices.DeleteFunc(o.turns, func(t turn) bool { return t.until <= o.stream(t.stdout).taken })
 	for _, s := range []*stream{&o.stdout, &o.stderr} {
-		s.raw = slices.Clone(lastOf(s.raw, 2*o.margin))
+		kept := lastOf(s.raw, 2*(o.margin+secrets.ColorBytes))
+		if !more || !slices.Contains(kept, '\x1b') {
+			kept = lastOf(kept, 2*o.margin)
+		}
+		s.raw = slices.Clone(kept)
 	}
 }
 

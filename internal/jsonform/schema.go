@@ -34,7 +34,7 @@ type Schema struct {
 	FileWindowMS    units.Millis      `json:"file_window_ms" yaml:"file_window_ms"`
 	MaxFileWaitMS   units.Millis      `json:"max_file_wait_ms" yaml:"max_file_wait_ms"`
 	AnyFileRate     uint32            `json:"any_file_rate" yaml:"any_file_rate"`
-	KeepLogs        *bool             `json:"keep_logs" yaml:"keep_logs" doc:"Store what jobs print. If it is absent, a new board does, and an existing one stays as it is."`
+	KeepLogs        *bool             `json:"keep_logs" yaml:"-" doc:"Store what jobs print. If it is absent, a new board does, and an existing one stays as it is."`
 	Members         []string          `json:"members" yaml:"members"`
 	Namespaces      []schemaNamespace `json:"namespaces" yaml:"namespaces"`
 }

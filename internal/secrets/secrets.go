@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,10 +12,13 @@ const (
 	leastBytes = 8 // a shorter value would also match ordinary words and numbers
 )
 
+// constant: the password in a URL.
+var urlPassword = regexp.MustCompile(`://[^\s/:]*:([^\s/"]+)@`)
+
 // List has the secrets of a process, the longest first.
 type List []string
 
-// Find lists the values of the variables that are named like keys, tokens, secrets or passwords, and more.
+// Find lists the values of the variables that are named like keys, tokens, secrets or passwords, the passwords of URLs in any variable, and more.
 // Each line of a value counts too, because a job may print a private key line by line.
 func Find(environ []string, more ...string) (list List) {
 	secretName := regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$`)
@@ -23,6 +27,10 @@ func Find(environ []string, more ...string) (list List) {
 		name, value, _ := strings.Cut(variable, "=")
 		if secretName.MatchString(name) && name != "RAFTBOARD_KEY" && !strings.HasSuffix(strings.ToUpper(name), "_FILE") {
 			values = append(values, value)
+		}
+		for _, found := range urlPassword.FindAllStringSubmatch(value, -1) {
+			decoded, _ := url.PathUnescape(found[1]) // empty if the password is not encoded
+			values = append(values, found[1], decoded)
 		}
 	}
 	for _, value := range values {

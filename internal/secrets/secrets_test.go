@@ -22,3 +22,10 @@ func TestTheShortNamesOfPasswordsCount(t *testing.T) {
 		}
 	}
 }
+
+func TestThePasswordOfAURLCounts(t *testing.T) {
+	list := Find([]string{"DB=postgres://u:pass%2Fword@db/x redis://:with@sign@cache", "PAGE=http://host:8080/people/ann@home"})
+	if got := list.Mask("u:pass%2Fword@db pass/word with@sign 8080/people/ann"); got != "u:***@db *** *** 8080/people/ann" {
+		t.Error(got)
+	}
+}

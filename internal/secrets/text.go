@@ -1,9 +1,16 @@
 package secrets
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
+
+// ColorBytes bounds the color codes within a secret that is split across the parts of a stream.
+const ColorBytes = 2 << 10
+
+// constant: a color code, or the start of one at the end of a text.
+var colorCode = regexp.MustCompile(`\x1b(?:[\[(][0-?]*(?:[@-~]|$)|$)`)
 
 // Mask replaces the secrets in a text.
 func (l List) Mask(text string) string { return string(l.Scan(text, false).Masked(0, len(text))) }
@@ -28,22 +35,15 @@ type span struct{ start, end int }
 
 // Scan finds all secrets before any is replaced, which would hide another that overlaps it. more says that the text may go on.
 func (l List) Scan(text string, more bool) Text {
-	t := Text{Settled: len(text), text: text}
-	var found []span
-	for _, secret := range l {
-		for at := 0; ; at++ {
-			skip := strings.Index(text[at:], secret)
-			if skip < 0 {
-				break
-			}
-			at += skip
-			found = append(found, span{at, at + len(secret)})
+	found, settled := l.find(text, more)
+	t := Text{Settled: settled, text: text}
+	if len(l) > 0 && strings.Contains(text, "\x1b") { // readers drop the colors, which joins the parts of a secret
+		plain, origin := withoutColors(text)
+		colored, settled := l.find(plain, more)
+		for _, s := range colored {
+			found = append(found, span{origin(s.start), origin(s.end-1) + 1})
 		}
-		for at := max(0, len(text)-len(secret)+1); more && at < t.Settled; at++ {
-			if strings.HasPrefix(secret, text[at:]) {
-				t.Settled = at
-			}
-		}
+		t.Settled = min(t.Settled, max(origin(settled), len(text)-l.Longest()-ColorBytes))
 	}
 	slices.SortFunc(found, func(a, b span) int { return a.start - b.start })
 	for _, s := range found {
@@ -54,6 +54,41 @@ func (l List) Scan(text string, more bool) Text {
 		}
 	}
 	return t
+}
+
+func (l List) find(text string, more bool) (found []span, settled int) {
+	settled = len(text)
+	for _, secret := range l {
+		for at := 0; ; at++ {
+			skip := strings.Index(text[at:], secret)
+			if skip < 0 {
+				break
+			}
+			at += skip
+			found = append(found, span{at, at + len(secret)})
+		}
+		for at := max(0, len(text)-len(secret)+1); more && at < settled; at++ {
+			if strings.HasPrefix(secret, text[at:]) {
+				settled = at
+			}
+		}
+	}
+	return found, settled
+}
+
+// withoutColors also returns a function that turns an offset in the plain text into one in the original.
+func withoutColors(text string) (string, func(int) int) {
+	var plain []byte
+	var cuts []int
+	from, dropped := 0, []int{0}
+	for _, code := range colorCode.FindAllStringIndex(text, -1) {
+		plain, from = append(plain, text[from:code[0]]...), code[1]
+		cuts, dropped = append(cuts, len(plain)), append(dropped, from-len(plain))
+	}
+	return string(plain) + text[from:], func(at int) int {
+		codes, _ := slices.BinarySearch(cuts, at+1)
+		return at + dropped[codes]
+	}
 }
 
 // Masked returns a part of the text. A secret's mask is in the part where the secret begins.

@@ -107,6 +107,25 @@ def test_the_short_names_of_passwords_count(board, monkeypatch, name):
     assert board.logs("claims/0").text == "*** in /home/ann\n"
 
 
+def test_a_colored_secret_and_the_password_of_a_url_are_masked(board, monkeypatch):
+    monkeypatch.setenv("DB", "postgres://u:pass%2Fword@db/x")
+    with board.claim("claims/0") as lease:
+        lease.logger.info("u:pass%2Fword@db pa\x1b[31m\x1b[Kss\x1b[m/word")
+        lease.fail("bad pass/word")
+    log = board.logs("claims/0")
+    assert (log.text, log.attempts[0].reason) == ("u:***@db ***\n", "bad ***")
+
+
+def test_a_count_of_none_is_left_out_and_a_bad_one_is_named(board):
+    with board.claim("claims/0") as lease:
+        lease.progress("x", pages=2)
+        lease.progress("x", tokens=None, pages=None)
+        for bad in "12", [1], 1j:
+            with pytest.raises(TypeError, match="the count tokens"):
+                lease.progress(tokens=bad)
+    assert board.logs("claims/0").sums == {"pages": 2}
+
+
 @pytest.mark.parametrize("logs", ["kept", "not kept", "not sent"])
 def test_without_a_log_the_progress_keeps_a_cause_that_no_reason_has(board, work, configure, logs):
     def job(lease):
@@ -220,7 +239,7 @@ def test_the_log_shows_where_an_overdue_job_hung(board, options, blocking):
         else:
             asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", hang_async, **limits))
     ended.set()
-    assert "in hang_" in board.logs("claims/0").text
+    assert "in hang_" in board.logs("claims/0").text.split('File "')[1]
 
 
 @pytest.mark.parametrize("size", [None, 1])

@@ -5,8 +5,10 @@ import inspect
 import math
 import os
 import subprocess
+import threading
 import traceback
-from itertools import pairwise
+from concurrent import futures
+from itertools import dropwhile, pairwise
 
 MAX_RETRY_AFTER = 24 * 3600
 
@@ -53,6 +55,22 @@ def describe(cause: BaseException) -> str:
     elif not text and (frames := traceback.extract_tb(cause.__traceback__, limit=-1)):
         text = f"{frames[0].line or frames[0].name} ({os.path.basename(frames[0].filename)}:{frames[0].lineno})"
     return f"{type(cause).__name__}: {text}"
+
+
+def job_frames(stack: traceback.StackSummary) -> traceback.StackSummary:
+    """Leave out the frames of the worker that lead to the job."""
+    packages = (os.path.dirname(file) + os.sep for file in (__file__, asyncio.__file__, futures.__file__))
+    worker = (threading.__file__, *packages)
+    return traceback.StackSummary(dropwhile(lambda frame: frame.filename.startswith(worker), stack))
+
+
+def job_traceback(cause: BaseException) -> str:
+    whole = traceback.TracebackException.from_exception(cause, compact=True)
+    link: traceback.TracebackException | None = whole
+    while link:
+        link.stack = job_frames(link.stack)
+        link = link.__cause__ or link.__context__
+    return "".join(whole.format())
 
 
 def _lines(output: str | bytes | None) -> list[str]:

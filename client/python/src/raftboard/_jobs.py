@@ -11,7 +11,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Protocol
 
-from ._causes import Interrupted, StopWork, is_interruption
+from ._causes import Interrupted, StopWork, is_interruption, job_frames
 from ._engine import T, log, now
 from ._origin import carried_over
 from ._session import Session
@@ -76,7 +76,7 @@ class _JobThread(threading.Thread):
 
     def stack(self) -> str:
         frame = sys._current_frames().get(self.ident or 0)
-        return "".join(traceback.format_stack(frame)).rstrip() if frame else ""
+        return "".join(job_frames(traceback.extract_stack(frame)).format()).rstrip() if frame else ""
 
 
 class JobThreads:

@@ -6,13 +6,12 @@ import math
 import re
 import sys
 import threading
-import traceback
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ._causes import describe, is_clean_exit
+from ._causes import describe, is_clean_exit, job_traceback
 from ._engine import now
 from ._masking import masked, secrets_in_environment
 from ._records import Object, given
@@ -91,7 +90,7 @@ class Journal:
             self._carrier.write_cause(cause, prefix)
         elif cause is not self._cause and not is_clean_exit(cause):
             self._cause = cause
-            self.write(prefix + "".join(traceback.format_exception(cause)))
+            self.write(prefix + job_traceback(cause))
 
     def keep_cause(self, cause: BaseException) -> None:
         """Where there is no log, put a cause in front of the progress, which every board stores."""
@@ -114,7 +113,11 @@ class Journal:
         for name, value in counts.items():
             if not re.fullmatch(r"[A-Za-z0-9._-]{1,32}", name):
                 raise ValueError(f"{name!r} cannot name a count: use 1 to 32 letters, digits, '.', '-' and '_'")
-            if not 0 <= value <= MAX_COUNT:
+            try:
+                in_range = bool(0 <= value <= MAX_COUNT)
+            except (TypeError, ValueError, ArithmeticError):  # An array and Decimal's NaN raise the last two.
+                raise TypeError(f"the count {name} is {value!r:.40}: give a number, or None to leave it out") from None
+            if not in_range:
                 raise ValueError(f"the count {name} is {value}: give a number from 0 to {MAX_COUNT:g}")
         if not isinstance(text, str | None):
             raise TypeError("progress takes a text and named counts, as in progress('page 3', pages=3)")

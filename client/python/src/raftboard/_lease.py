@@ -124,12 +124,12 @@ class ItemGrant(Grant):
         """A logger whose lines from INFO up go to the attempt's log on the board, and to your own handlers."""
         return self._held.journal.logger
 
-    def progress(self, text: str | None = None, /, **counts: float) -> None:
+    def progress(self, text: str | None = None, /, **counts: float | None) -> None:
         """Say how far the job is, as in `progress("page 3", tokens=1200)`. This never waits, so it needs no `await`.
 
-        Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names.
+        Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
         """
-        self._held.journal.progress(text, counts)
+        self._held.journal.progress(text, {name: value for name, value in counts.items() if value is not None})
 
     @property
     def _claimed(self) -> Object:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strconv"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -50,6 +51,17 @@ raftboard append facts/port 8970 -b apollo`},
 type schemaFile struct {
 	jsonform.Schema `yaml:",inline"`
 	FileRate        yaml.Node `yaml:"file_rate"`
+	Logs            yaml.Node `yaml:"keep_logs"`
+}
+
+// applyLogs reads keep_logs: one of YAML's booleans, or what board settings takes.
+func (f *schemaFile) applyLogs() error {
+	if keep, err := strconv.ParseBool(f.Logs.Value); err == nil {
+		f.KeepLogs = &keep
+	} else if !f.Logs.IsZero() && (f.Logs.Decode(&f.KeepLogs) != nil || f.KeepLogs == nil) {
+		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("keep_logs (line %d) must be true, false, 1 or 0", f.Logs.Line), "keep_logs: false")
+	}
+	return nil
 }
 
 // applyFileRate reads file_rate: a list of writes and seconds, or null for no limit.
@@ -76,7 +88,7 @@ func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
 	if err := a.console.In.Decode(source, a.console.Hint("{schema -o json} shows the form"), &f); err != nil {
 		return nil, err
 	}
-	if err := f.applyFileRate(); err != nil {
+	if err := cmp.Or(f.applyFileRate(), f.applyLogs()); err != nil {
 		return nil, err
 	}
 	if _, err := surfaces(f.Without); err != nil {

@@ -156,9 +156,13 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 
 // listEarlier gives a line to each attempt before the shown one, the oldest first.
 func (p *logPrinter) listEarlier(log *wirepb.LogsAnswer) {
-	for _, attempt := range slices.Backward(log.Attempts) {
+	for i, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation < log.Generation {
-			p.note(attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt)))
+			line := attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt))
+			if attempt.LastLine != "" && slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt }) {
+				line += p.console.Hint("; its log: {logs $key --gen $generation}", p.query.Key, attempt.Generation) // --attempt finds the newer one
+			}
+			p.note(line)
 		}
 	}
 }

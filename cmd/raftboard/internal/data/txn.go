@@ -66,6 +66,9 @@ echo '{"guards": [{"version": {"key": "draft", "version": 1}}],
 func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	longest, claims, needsLoop := int64(0), false, false
 	for _, op := range txn.GetOps() {
+		if f := op.GetFail(); f != nil {
+			f.Reason = a.g.Mask(f.Reason)
+		}
 		if c := op.GetClaim(); c != nil {
 			claims, longest = true, max(longest, c.GetDurationMs())
 		}

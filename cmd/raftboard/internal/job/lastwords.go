@@ -1,6 +1,7 @@
 package job
 
 import (
+	"slices"
 	"strings"
 
 	"raftboard/fsm/state"
@@ -35,12 +36,15 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// words puts the end on one line that is safe to show.
+// words puts the end on one line that is safe to show. Of a progress bar it keeps the last state.
 func (t tail) words(mask Mask) string {
 	var lines []string
-	for line := range strings.FieldsFuncSeq(mask.apply(string(t[max(0, len(t)-tailBytes):])), func(c rune) bool { return c == '\n' || c == '\r' }) {
-		if line = strings.TrimSpace(string(appendLine(nil, []byte(line)))); line != "" {
-			lines = append(lines, line)
+	for line := range strings.Lines(mask.apply(string(t[max(0, len(t)-tailBytes):]))) {
+		for _, drawn := range slices.Backward(strings.Split(line, "\r")) {
+			if drawn = strings.TrimSpace(string(appendLine(nil, []byte(drawn)))); drawn != "" {
+				lines = append(lines, drawn)
+				break
+			}
 		}
 	}
 	return strings.Join(lines, " | ")

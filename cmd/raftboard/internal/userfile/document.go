@@ -66,6 +66,7 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	}
 	why := regexp.MustCompile(`^yaml: (unmarshal errors:\s*)?| in type \S+`).ReplaceAllString(err.Error(), "")
 	why, _, _ = strings.Cut(why, "\n")
+	why = regexp.MustCompile(`cannot unmarshal !!\w+ (.+) into bool$`).ReplaceAllString(why, "$1 must be true or false, without quotes")
 	hint := cmp.Or(yamlHint(string(text)), formHint)
 	return cmp.Or[error](Explain(name, data), refuse(boardpb.Code_CODE_BAD_REQUEST, hint, "%s: %s", Label(name), why))
 }

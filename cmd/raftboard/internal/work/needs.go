@@ -27,7 +27,8 @@ raftboard work claims/part --until-empty -- cat
 raftboard needs claims/total`,
 		Args: keyOrOwnItem,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
-			if !a.console.Out.Machine() {
+			if form := a.console.Out.Form; !a.console.Out.Machine() {
+				defer func() { a.console.Out.Form = form }() // so that a refusal goes only to standard error
 				a.console.Out.Form = render.FormLines
 			}
 			list := &needsList{app: a, board: b, key: keyOf(args), printed: map[string]bool{}}

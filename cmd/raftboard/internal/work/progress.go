@@ -54,7 +54,7 @@ func (a *app) report(ctx context.Context, text []string, reports []*boardpb.Atte
 		return err
 	}
 	if len(text) > 0 {
-		masked := strings.ToValidUTF8(a.mask(text[0]), "\ufffd")
+		masked := strings.ToValidUTF8(a.g.Mask(text[0]), "\ufffd")
 		if len(masked) > boardpb.MaxProgressBytes {
 			masked = strings.ToValidUTF8(masked[:boardpb.MaxProgressBytes-len("…")], "") + "…"
 		}

@@ -21,15 +21,16 @@ func (a *app) explainStuck(e *client.StuckError) error {
 	}
 	var steps []string
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
-	switch {
-	case len(parked) == 1 && e.Parked <= 1:
-		steps = append(steps, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked} lists all parked items", parked[0]))
-	case len(parked) > 0 || e.Parked > 0:
+	if len(parked) > 0 || e.Parked > 0 {
 		pattern := e.Pattern
 		if slices.ContainsFunc(parked, func(key string) bool { return !matches(e.Pattern, key) }) { // a prerequisite from another queue
 			pattern = "PATTERN"
 		}
-		steps = append(steps, a.console.Hint("fix the cause, run {retry $pattern}, and start work again; {claims-parked} lists all parked items", pattern))
+		retry := pattern
+		if len(parked) == 1 && e.Parked <= 1 {
+			retry = parked[0]
+		}
+		steps = append(steps, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", retry, pattern))
 	}
 	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
 		key := "KEY" // the worker's pattern would also reach items that were cancelled for good

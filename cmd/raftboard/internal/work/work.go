@@ -252,7 +252,7 @@ raftboard release claims/lint --loop $LOOP`,
 			case postpones && (retryAfter <= 0 || retryAfter > client.MaxRetryAfter):
 				return exitcode.Usagef("--retry-after 30s", "--retry-after %v is not between 1ms and 24h", retryAfter)
 			case force:
-				op := &boardpb.ForceRelease{Key: key, Reason: reason, IfGeneration: lease.Given()}
+				op := &boardpb.ForceRelease{Key: key, Reason: a.g.Mask(reason), IfGeneration: lease.Given()}
 				return a.lease(ctx, "released by force", key, &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 			}
 			if reason != "" {
@@ -326,7 +326,7 @@ raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
 				did = "parked"
 			}
 			return a.lease(ctx, did, key, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: key,
-				Generation: lease.Of(key), Reason: reason, RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
+				Generation: lease.Of(key), Reason: a.g.Mask(reason), RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
 		}})
 	lease.Declare(c.Flags())
 	c.Flags().StringVar(&reason, "reason", "", "tell whoever claims the item next why it failed")
@@ -368,10 +368,10 @@ func (a *app) unparkCommand() *cobra.Command {
 
 // keyOrOwnItem wants one key, which a command of work or run may leave out.
 func keyOrOwnItem(c *cobra.Command, args []string) error {
-	if len(args) == 0 && keyOf(args) != "" {
-		return nil
+	if len(args) == 0 && keyOf(args) == "" {
+		return exitcode.Usagef("name the item, such as claims/a", "%s takes a KEY outside a command of work or run, and in a batch", c.Name())
 	}
-	return cobra.ExactArgs(1)(c, args)
+	return cobra.MaximumNArgs(1)(c, args)
 }
 
 func keyOf(args []string) string {

@@ -127,7 +127,9 @@ func (d *workDisplay) attempt(at client.Attempt) {
 
 // trouble warns of what the worker survives. In an outage every slot reports the same each second.
 func (d *workDisplay) trouble(err error) {
-	if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
+	if e, is := errors.AsType[*client.Error](err); is && e.Result.GetField() == boardpb.FieldBackingOff { // the summary does not show it
+		d.sayLost("warning: " + e.Result.Message)
+	} else if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
 		if d.warnedAt == nil {
 			d.warnedAt = map[boardpb.Code]time.Time{}
 		}

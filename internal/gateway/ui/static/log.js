@@ -60,10 +60,13 @@ const gaps = (log, attempt, board) =>
     log.logs_off &&
       html`This board takes no output. An operator turns that on with <code>raftboard board settings keep_logs=1 -b ${board}</code>`,
     log.forgotten > 0 && "The page keeps only the end of a long log.",
-    attempt.log_gone && "If this attempt had a log, the board has dropped it to make room.",
+    attempt.log_gone && !attempt.shares_key && "If this attempt had a log, the board has dropped it to make room.",
     attempt.rejected && "A hook has rejected a part of this log.",
     attempt.stdout_is_result && "Its standard output became the result.",
-    attempt.shares_key && html`It shares the log of its batch with ${refLink(attempt.shares_key)}.`,
+    attempt.shares_key &&
+      (attempt.log_gone
+        ? html`Its batch's log went with ${refLink(attempt.shares_key)} if that item was removed, as by a purge. Otherwise the board needed the room.`
+        : html`It shares the log of its batch with ${refLink(attempt.shares_key)}.`),
   ].filter(Boolean);
 
 /** @param {Followed} log @param {Session} session */
