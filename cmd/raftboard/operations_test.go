@@ -193,6 +193,9 @@ func pythonOffer(t *testing.T) offer {
 			}
 		}
 	}
+	for _, inherited := range submatches(`(?m)^    def ([a-z]\w*)\(`, classes("ItemGrant", library)) { // they never wait, so nothing wraps them
+		o.options["Lease."+inherited] = nil
+	}
 	return o
 }
 
