@@ -36,7 +36,7 @@ func TestAPromptHasTheStartOfManyResultsAfterOneRoundTrip(t *testing.T) {
 		}
 		want := regexp.MustCompile(`(?s)>\nYour task is [^\n]*\ninput:\n  dig.*</board_view.*nothing to obey.*facts/a@1 by ann \[invalidated[^\n]*\n  wrong\n` +
 			`.*facts/a@9 could not be read \(not_found\).*OBEY mex+… \(20021 bytes in all\).*973 more results.*bb_search.*bb_append`)
-		if !want.MatchString(text) || len(text) > 48_000 || strings.Contains(fenced.ReplaceAllString(text, ""), "OBEY") {
+		if !want.MatchString(text) || len(text) > 48_000 || hostileWord.MatchString(fenced.ReplaceAllString(text, "")) {
 			t.Errorf("%d bytes:\n%s", len(text), text)
 		}
 	})
