@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // slot opens a loop of a worker. All workers share one name, as they do with one token.
@@ -279,4 +280,10 @@ func TestWhySaysWhichWorkerAnItemWaitsFor(t *testing.T) {
 	}
 	says("claims/5", "failing", "after 5 failures", 1000)
 	a.must("claim claims/0")
+}
+
+func TestALoopNamesItsProcessOnlyFromLevel4On(t *testing.T) {
+	if got := newTextRig(t, state.Level3).try(`loop_open {process {host: "gpu-1"}}`); got.Code != boardpb.Code_CODE_NOT_ACTIVE {
+		t.Error(got)
+	}
 }

@@ -142,7 +142,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 			t.Parallel()
 			script, grpc, dir := pastedLines(t, page), unusedAddr(), t.TempDir()
 			if !strings.Contains(script, "raftboard dev") { // the page expects a running node
-				script = "raftboard dev &\nuntil raftboard list >/dev/null 2>&1; do sleep 1; done\n" + script + "kill $!\n"
+				script = "raftboard dev &\ntrap \"kill $!; wait\" EXIT\nuntil raftboard list >/dev/null 2>&1; do sleep 1; done\n" + script
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()

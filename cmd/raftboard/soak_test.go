@@ -40,6 +40,7 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	addr := l.Addr().String()
 	_ = l.Close()
 	calls := lines()
+	calls["needs"] = "needs claims/a"
 	base := t.TempDir()
 	dirs := []string{filepath.Join(base, "a"), filepath.Join(base, "b", "deep"), filepath.Join(base, "c")}
 	for _, dir := range dirs {
@@ -50,7 +51,7 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	n := 0
 	for _, c := range leaves(testApp().root()) {
 		name := strings.TrimPrefix(c.CommandPath(), "raftboard ")
-		if offline(name) {
+		if offline(name) || name == "progress" { // which only warns, so that an outage fails no job
 			continue
 		}
 		line, known := calls[name]
