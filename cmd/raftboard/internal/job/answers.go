@@ -153,6 +153,9 @@ func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 	if bytes.IndexByte(line, 0) >= 0 { // as in UTF-16
 		return nil, "is not UTF-8, or contains a NUL"
 	}
+	if fields = plainFields(line); fields != nil {
+		return fields, ""
+	}
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	if first, _ := decoder.Token(); first != json.Delim('{') || len(line) == 1 {
 		return nil, notOneObject
@@ -187,6 +190,21 @@ func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 		return fields, "is not UTF-8"
 	}
 	return fields, ""
+}
+
+// plainFields reads a flawless line much faster than a json.Decoder does. For other lines it returns nil.
+func plainFields(line []byte) (fields map[string]json.RawMessage) {
+	if json.Unmarshal(line, &fields) != nil || !utf8.Valid(line) {
+		return nil
+	}
+	quotes := 2 * len(fields)
+	for _, value := range fields {
+		quotes += bytes.Count(value, []byte(`"`))
+	}
+	if quotes != bytes.Count(line, []byte(`"`)) { // a field may stand twice
+		return nil
+	}
+	return fields
 }
 
 // answerOf reads the fields of a line. Many programs print every field, so null and false count as absent, except in the result.
