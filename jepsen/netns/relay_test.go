@@ -95,7 +95,7 @@ func TestRequestsOfClientsArriveAndTheirAnswersAreLost(t *testing.T) {
 	set(t, other, "reg/after", "1")
 	applied := func(key string) (times int) {
 		for _, a := range log.History().Applied {
-			if a.Command.GetSet().GetKey() == key && a.Node == "n1" {
+			if a.Command.GetSet().GetKey() == key && a.Node == "n1" && !a.Result.GetReplayed() { // a retry also reaches the log
 				times++
 			}
 		}
