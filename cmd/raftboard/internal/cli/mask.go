@@ -4,13 +4,14 @@ import (
 	"os"
 
 	"raftboard/internal/secrets"
+	"raftboard/internal/tokenfile"
 )
 
 // Mask hides the secrets of this process. It reads the token's file each time, because that may be replaced while a worker runs.
 func (g *Globals) Mask(text string) string {
-	var token []byte
+	var token string
 	if info, err := os.Stat(g.TokenFile); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
-		token, _ = os.ReadFile(g.TokenFile) // without the file, the commands have no token to print
+		token, _ = tokenfile.Read(g.TokenFile) // without the file, the commands have no token to print
 	}
-	return secrets.Find(os.Environ(), g.Token, string(token)).Mask(text)
+	return secrets.Find(os.Environ(), g.Token, token).Mask(text)
 }
