@@ -67,6 +67,9 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 		Message: fmt.Sprintf("%s was never written", key)}, hint.New("{list} shows what is there"))
 	if mayBePurged(b) {
 		r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted long ago", key)
+		if b.AtLevel(state.Level4) { // the purge may be recent
+			r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted", key)
+		}
 	}
 	if b.Past() {
 		r.Message = fmt.Sprintf("%s was not yet written at rev %d", key, b.Rev())

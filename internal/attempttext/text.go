@@ -117,7 +117,7 @@ func LastToPrint(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
 // Caveats says in what ways a log is not simply what its attempt printed.
 func Caveats(a *wirepb.AttemptRow) (notes []string) {
 	if a.SharesKey != "" && a.LogGone {
-		notes = append(notes, "its batch's log went with "+a.SharesKey+" if that item was removed, as by a purge; otherwise the board needed the room")
+		notes = append(notes, "its batch's log is gone: either "+a.SharesKey+", which stored it, was removed, or the board needed the room")
 	} else if a.SharesKey != "" {
 		notes = append(notes, "it shares one log with its batch, which is shown to those who may read "+a.SharesKey)
 	}

@@ -12,6 +12,9 @@ const (
 	leastBytes = 8 // a shorter value would also match ordinary words and numbers
 )
 
+// constant: the name of a variable that holds a secret.
+var secretName = regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$`)
+
 // constant: the password in a URL.
 var urlPassword = regexp.MustCompile(`://[^\s/:]*:([^\s/"]+)@`)
 
@@ -21,7 +24,6 @@ type List []string
 // Find lists the values of the variables that are named like keys, tokens, secrets or passwords, the passwords of URLs in any variable, and more.
 // Each line of a value counts too, because a job may print a private key line by line.
 func Find(environ []string, more ...string) (list List) {
-	secretName := regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$`)
 	values := slices.Clone(more)
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")

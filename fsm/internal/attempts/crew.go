@@ -14,7 +14,7 @@ const (
 	firstPauseMs   = 1000
 	longestPauseMs = 60_000
 	// While nobody else has completed an item, the others may hang and the items may be bad.
-	doubtfulPauseMs = 4000
+	pauseBeforeSuccessMs = 4000
 
 	// A failed item waits so long for a better worker. Its last attempt waits longer, because the others may be
 	// busy with long jobs while a broken machine is always free.
@@ -61,11 +61,11 @@ func (c *Crew) BackOff(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
 	if !isSuspect(s) {
 		return false, 0
 	}
-	othersSucceed := s.OthersTMs > 0 && now-s.OthersTMs < longestPauseMs
-	if !worker.Process.BacksOffAlone && !othersSucceed && c.find(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.suspect }) == nil {
+	agentSucceeded := s.OthersTMs > 0 && now-s.OthersTMs < longestPauseMs
+	if !worker.Process.BacksOffAlone && !agentSucceeded && c.find(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.suspect }) == nil {
 		return false, 0 // nobody does better, so the items are to blame
 	}
-	longest := int64(doubtfulPauseMs)
+	longest := int64(pauseBeforeSuccessMs)
 	if s.OthersSucceeded || worker.Process.BacksOffAlone {
 		longest = longestPauseMs
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
@@ -24,9 +23,6 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 	_, _, l, _, refused := board.Get(b, q.GetKey())
 	all := insight.AttemptsOf(b, l)
 	if !l.GetPosted() && len(all) == 0 {
-		if refused != nil { // that is said of a deletion, but reads as if a purge had to be old too
-			refused.Message = strings.TrimSuffix(refused.Message, " long ago")
-		}
 		return cmp.Or(refused, hint.Set(refusal.New(boardpb.Code_CODE_WRONG_MODE, q.Key+" is not an item, so it has no log", ""), hint.New("read it: {get $key}", q.Key)))
 	}
 	out := &wirepb.LogsAnswer{Status: l.Status(), Sums: insight.SumsOf(b, q.Key), LogsOff: !b.Settings().GetKeepLogs(), Generation: q.Generation}

@@ -65,7 +65,7 @@ const gaps = (log, attempt, board) =>
     attempt.stdout_is_result && "Its standard output became the result.",
     attempt.shares_key &&
       (attempt.log_gone
-        ? html`Its batch's log went with ${refLink(attempt.shares_key)} if that item was removed, as by a purge. Otherwise the board needed the room.`
+        ? html`Its batch's log is gone: either ${refLink(attempt.shares_key)}, which stored it, was removed, or the board needed the room.`
         : html`It shares the log of its batch with ${refLink(attempt.shares_key)}.`),
   ].filter(Boolean);
 
