@@ -1825,6 +1825,8 @@ type Command struct {
 	//	*Command_TriggerAdd
 	//	*Command_TriggerRemove
 	//	*Command_Report
+	//	*Command_Review
+	//	*Command_MovePointer
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2662,6 +2664,24 @@ func (x *Command) GetReport() *Report {
 	return nil
 }
 
+func (x *Command) GetReview() *Review {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Review); ok {
+			return x.Review
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetMovePointer() *MovePointer {
+	if x != nil {
+		if x, ok := x.Op.(*Command_MovePointer); ok {
+			return x.MovePointer
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -2994,6 +3014,15 @@ type Command_Report struct {
 	Report *Report `protobuf:"bytes,192,opt,name=report,proto3,oneof"`
 }
 
+type Command_Review struct {
+	// offers
+	Review *Review `protobuf:"bytes,193,opt,name=review,proto3,oneof"`
+}
+
+type Command_MovePointer struct {
+	MovePointer *MovePointer `protobuf:"bytes,194,opt,name=move_pointer,json=movePointer,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3151,6 +3180,10 @@ func (*Command_TriggerAdd) isCommand_Op() {}
 func (*Command_TriggerRemove) isCommand_Op() {}
 
 func (*Command_Report) isCommand_Op() {}
+
+func (*Command_Review) isCommand_Op() {}
+
+func (*Command_MovePointer) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -5025,6 +5058,8 @@ type TxnOp struct {
 	//	*TxnOp_FileAppend
 	//	*TxnOp_FileDelete
 	//	*TxnOp_FileRename
+	//	*TxnOp_Review
+	//	*TxnOp_MovePointer
 	Op            isTxnOp_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5202,6 +5237,24 @@ func (x *TxnOp) GetFileRename() *FileRename {
 	return nil
 }
 
+func (x *TxnOp) GetReview() *Review {
+	if x != nil {
+		if x, ok := x.Op.(*TxnOp_Review); ok {
+			return x.Review
+		}
+	}
+	return nil
+}
+
+func (x *TxnOp) GetMovePointer() *MovePointer {
+	if x != nil {
+		if x, ok := x.Op.(*TxnOp_MovePointer); ok {
+			return x.MovePointer
+		}
+	}
+	return nil
+}
+
 type isTxnOp_Op interface {
 	isTxnOp_Op()
 }
@@ -5266,6 +5319,14 @@ type TxnOp_FileRename struct {
 	FileRename *FileRename `protobuf:"bytes,15,opt,name=file_rename,json=fileRename,proto3,oneof"`
 }
 
+type TxnOp_Review struct {
+	Review *Review `protobuf:"bytes,16,opt,name=review,proto3,oneof"`
+}
+
+type TxnOp_MovePointer struct {
+	MovePointer *MovePointer `protobuf:"bytes,17,opt,name=move_pointer,json=movePointer,proto3,oneof"`
+}
+
 func (*TxnOp_Set) isTxnOp_Op() {}
 
 func (*TxnOp_Append) isTxnOp_Op() {}
@@ -5295,6 +5356,10 @@ func (*TxnOp_FileAppend) isTxnOp_Op() {}
 func (*TxnOp_FileDelete) isTxnOp_Op() {}
 
 func (*TxnOp_FileRename) isTxnOp_Op() {}
+
+func (*TxnOp_Review) isTxnOp_Op() {}
+
+func (*TxnOp_MovePointer) isTxnOp_Op() {}
 
 type Txn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14844,6 +14909,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_AttemptLog
 	//	*SnapshotRecord_ItemCounts
 	//	*SnapshotRecord_FailureStreak
+	//	*SnapshotRecord_ItemReview
+	//	*SnapshotRecord_Pointer
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -15263,6 +15330,24 @@ func (x *SnapshotRecord) GetFailureStreak() *FailureStreak {
 	return nil
 }
 
+func (x *SnapshotRecord) GetItemReview() *ItemReview {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_ItemReview); ok {
+			return x.ItemReview
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetPointer() *Pointer {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Pointer); ok {
+			return x.Pointer
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -15438,6 +15523,14 @@ type SnapshotRecord_FailureStreak struct {
 	FailureStreak *FailureStreak `protobuf:"bytes,81,opt,name=failure_streak,json=failureStreak,proto3,oneof"`
 }
 
+type SnapshotRecord_ItemReview struct {
+	ItemReview *ItemReview `protobuf:"bytes,82,opt,name=item_review,json=itemReview,proto3,oneof"`
+}
+
+type SnapshotRecord_Pointer struct {
+	Pointer *Pointer `protobuf:"bytes,83,opt,name=pointer,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -15519,6 +15612,10 @@ func (*SnapshotRecord_AttemptLog) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_ItemCounts) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_FailureStreak) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_ItemReview) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Pointer) isSnapshotRecord_Record() {}
 
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
@@ -15763,7 +15860,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -15801,7 +15898,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xef+\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xed,\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -15920,7 +16017,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vtrigger_add\x18\xbe\x01 \x01(\v2\x1e.raftboard.board.v1.TriggerAddH\x00R\n" +
 	"triggerAdd\x12K\n" +
 	"\x0etrigger_remove\x18\xbf\x01 \x01(\v2!.raftboard.board.v1.TriggerRemoveH\x00R\rtriggerRemove\x125\n" +
-	"\x06report\x18\xc0\x01 \x01(\v2\x1a.raftboard.board.v1.ReportH\x00R\x06reportB\x04\n" +
+	"\x06report\x18\xc0\x01 \x01(\v2\x1a.raftboard.board.v1.ReportH\x00R\x06report\x125\n" +
+	"\x06review\x18\xc1\x01 \x01(\v2\x1a.raftboard.board.v1.ReviewH\x00R\x06review\x12E\n" +
+	"\fmove_pointer\x18\xc2\x01 \x01(\v2\x1f.raftboard.board.v1.MovePointerH\x00R\vmovePointerB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -16067,7 +16166,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04test\"7\n" +
 	"\tVersionIs\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\x90\a\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\x8c\b\n" +
 	"\x05TxnOp\x12+\n" +
 	"\x03set\x18\x01 \x01(\v2\x17.raftboard.board.v1.SetH\x00R\x03set\x124\n" +
 	"\x06append\x18\x02 \x01(\v2\x1a.raftboard.board.v1.AppendH\x00R\x06append\x124\n" +
@@ -16090,7 +16189,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfile_delete\x18\x0e \x01(\v2\x1e.raftboard.board.v1.FileDeleteH\x00R\n" +
 	"fileDelete\x12A\n" +
 	"\vfile_rename\x18\x0f \x01(\v2\x1e.raftboard.board.v1.FileRenameH\x00R\n" +
-	"fileRenameB\x04\n" +
+	"fileRename\x124\n" +
+	"\x06review\x18\x10 \x01(\v2\x1a.raftboard.board.v1.ReviewH\x00R\x06review\x12D\n" +
+	"\fmove_pointer\x18\x11 \x01(\v2\x1f.raftboard.board.v1.MovePointerH\x00R\vmovePointerB\x04\n" +
 	"\x02op\"e\n" +
 	"\x03Txn\x121\n" +
 	"\x06guards\x18\x01 \x03(\v2\x19.raftboard.board.v1.GuardR\x06guards\x12+\n" +
@@ -17134,7 +17235,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x8d\x13\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x89\x14\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -17186,7 +17287,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"attemptLog\x12A\n" +
 	"\vitem_counts\x18P \x01(\v2\x1e.raftboard.board.v1.ItemCountsH\x00R\n" +
 	"itemCounts\x12J\n" +
-	"\x0efailure_streak\x18Q \x01(\v2!.raftboard.board.v1.FailureStreakH\x00R\rfailureStreak\x12\x12\n" +
+	"\x0efailure_streak\x18Q \x01(\v2!.raftboard.board.v1.FailureStreakH\x00R\rfailureStreak\x12A\n" +
+	"\vitem_review\x18R \x01(\v2\x1e.raftboard.board.v1.ItemReviewH\x00R\n" +
+	"itemReview\x127\n" +
+	"\apointer\x18S \x01(\v2\x1b.raftboard.board.v1.PointerH\x00R\apointer\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -17633,19 +17737,23 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*MemberStart)(nil),      // 166: raftboard.board.v1.MemberStart
 	(*MemberEnd)(nil),        // 167: raftboard.board.v1.MemberEnd
 	(*MarkRead)(nil),         // 168: raftboard.board.v1.MarkRead
-	(*Process)(nil),          // 169: raftboard.board.v1.Process
-	(*FileSettings)(nil),     // 170: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 171: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 172: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 173: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 174: raftboard.board.v1.Watermark
-	(*File)(nil),             // 175: raftboard.board.v1.File
-	(*FileChange)(nil),       // 176: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 177: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 178: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 179: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 180: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 181: raftboard.board.v1.FailureStreak
+	(*Review)(nil),           // 169: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 170: raftboard.board.v1.MovePointer
+	(*Process)(nil),          // 171: raftboard.board.v1.Process
+	(*FileSettings)(nil),     // 172: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 173: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 174: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 175: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 176: raftboard.board.v1.Watermark
+	(*File)(nil),             // 177: raftboard.board.v1.File
+	(*FileChange)(nil),       // 178: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 179: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 180: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 181: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 182: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 183: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 184: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 185: raftboard.board.v1.Pointer
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -17734,178 +17842,184 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	83,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	84,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
 	148, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	120, // 86: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 87: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	106, // 88: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	106, // 89: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	169, // 90: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 91: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 92: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 93: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 94: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 95: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 96: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	50,  // 97: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 98: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 99: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 100: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 101: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 102: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 103: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 104: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 105: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	97,  // 106: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	149, // 107: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	157, // 108: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	158, // 109: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	159, // 110: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	160, // 111: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	161, // 112: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	162, // 113: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	49,  // 114: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 115: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 116: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	58,  // 117: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	65,  // 118: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 119: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 120: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 121: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 122: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 123: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 124: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 125: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	5,   // 126: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 127: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 128: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 129: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 130: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 131: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 132: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	79,  // 133: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	79,  // 134: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	81,  // 135: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	1,   // 136: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 137: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	85,  // 138: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	43,  // 139: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	91,  // 140: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	92,  // 141: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 142: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 143: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	93,  // 144: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 145: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 146: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	92,  // 147: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 148: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 149: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	105, // 150: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	170, // 151: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 152: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 153: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	110, // 154: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	108, // 155: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 156: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 157: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 158: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	113, // 159: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	82,  // 160: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	6,   // 161: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 162: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	115, // 163: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	169, // 164: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 165: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 166: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	165, // 167: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	87,  // 168: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 169: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 170: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 171: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 172: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 173: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 174: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	121, // 175: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	120, // 176: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 177: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 178: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	127, // 179: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	126, // 180: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 181: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 182: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	132, // 183: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 184: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 185: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	147, // 186: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	113, // 187: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	130, // 188: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	115, // 189: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	134, // 190: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	131, // 191: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 192: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	132, // 193: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	133, // 194: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	115, // 195: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 196: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	82,  // 197: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	89,  // 198: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	171, // 199: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 200: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 201: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	122, // 202: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	106, // 203: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	123, // 204: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	172, // 205: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	102, // 206: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	103, // 207: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 208: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 209: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	142, // 210: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	136, // 211: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	107, // 212: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	114, // 213: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	116, // 214: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	118, // 215: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	119, // 216: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	141, // 217: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	146, // 218: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	140, // 219: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	108, // 220: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	109, // 221: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	111, // 222: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	124, // 223: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	145, // 224: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 225: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	102, // 226: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	103, // 227: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	104, // 228: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	139, // 229: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	138, // 230: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	102, // 231: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	137, // 232: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	117, // 233: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	173, // 234: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	174, // 235: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	175, // 236: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	176, // 237: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	177, // 238: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	178, // 239: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	144, // 240: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	107, // 241: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	125, // 242: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 243: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	128, // 244: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	129, // 245: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	85,  // 246: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	86,  // 247: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	179, // 248: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	180, // 249: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	181, // 250: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	21,  // 251: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	122, // 252: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	253, // [253:253] is the sub-list for method output_type
-	253, // [253:253] is the sub-list for method input_type
-	253, // [253:253] is the sub-list for extension type_name
-	253, // [253:253] is the sub-list for extension extendee
-	0,   // [0:253] is the sub-list for field type_name
+	169, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	170, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	120, // 88: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 89: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	106, // 90: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	106, // 91: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	171, // 92: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 93: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 94: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 95: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 96: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 97: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 98: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	50,  // 99: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 100: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 101: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 102: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 103: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 104: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 105: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 106: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 107: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	97,  // 108: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	149, // 109: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	157, // 110: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	158, // 111: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	159, // 112: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	160, // 113: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	161, // 114: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	162, // 115: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	169, // 116: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	170, // 117: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 118: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 119: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 120: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	58,  // 121: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	65,  // 122: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 123: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 124: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 125: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 126: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 127: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 128: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 129: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	5,   // 130: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 131: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 132: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 133: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 134: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 135: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 136: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	79,  // 137: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	79,  // 138: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	81,  // 139: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	1,   // 140: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 141: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	85,  // 142: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	43,  // 143: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	91,  // 144: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	92,  // 145: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 146: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 147: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	93,  // 148: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 149: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 150: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	92,  // 151: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 152: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 153: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	105, // 154: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	172, // 155: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 156: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 157: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	110, // 158: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	108, // 159: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 160: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 161: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 162: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	113, // 163: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	82,  // 164: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	6,   // 165: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 166: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	115, // 167: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	171, // 168: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 169: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 170: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	165, // 171: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	87,  // 172: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 173: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 174: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 175: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 176: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 177: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 178: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	121, // 179: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	120, // 180: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 181: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 182: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	127, // 183: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	126, // 184: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 185: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 186: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	132, // 187: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 188: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 189: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	147, // 190: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	113, // 191: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	130, // 192: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	115, // 193: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	134, // 194: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	131, // 195: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 196: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	132, // 197: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	133, // 198: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	115, // 199: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 200: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	82,  // 201: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	89,  // 202: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	173, // 203: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 204: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 205: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	122, // 206: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	106, // 207: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	123, // 208: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	174, // 209: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	102, // 210: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	103, // 211: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 212: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 213: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	142, // 214: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	136, // 215: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	107, // 216: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	114, // 217: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	116, // 218: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	118, // 219: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	119, // 220: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	141, // 221: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	146, // 222: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	140, // 223: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	108, // 224: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	109, // 225: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	111, // 226: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	124, // 227: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	145, // 228: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 229: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	102, // 230: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	103, // 231: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	104, // 232: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	139, // 233: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	138, // 234: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	102, // 235: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	137, // 236: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	117, // 237: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	175, // 238: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	176, // 239: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	177, // 240: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	178, // 241: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	179, // 242: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	180, // 243: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	144, // 244: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	107, // 245: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	125, // 246: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 247: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	128, // 248: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	129, // 249: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	85,  // 250: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	86,  // 251: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	181, // 252: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	182, // 253: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	183, // 254: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	184, // 255: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	185, // 256: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	21,  // 257: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	122, // 258: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	259, // [259:259] is the sub-list for method output_type
+	259, // [259:259] is the sub-list for method input_type
+	259, // [259:259] is the sub-list for extension type_name
+	259, // [259:259] is the sub-list for extension extendee
+	0,   // [0:259] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -17916,6 +18030,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_transcript_proto_init()
 	file_fsm_pb_files_proto_init()
 	file_fsm_pb_attempts_proto_init()
+	file_fsm_pb_offers_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -17996,6 +18111,8 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_TriggerAdd)(nil),
 		(*Command_TriggerRemove)(nil),
 		(*Command_Report)(nil),
+		(*Command_Review)(nil),
+		(*Command_MovePointer)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -18020,6 +18137,8 @@ func file_fsm_pb_board_proto_init() {
 		(*TxnOp_FileAppend)(nil),
 		(*TxnOp_FileDelete)(nil),
 		(*TxnOp_FileRename)(nil),
+		(*TxnOp_Review)(nil),
+		(*TxnOp_MovePointer)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[40].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[41].OneofWrappers = []any{}
@@ -18088,6 +18207,8 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_AttemptLog)(nil),
 		(*SnapshotRecord_ItemCounts)(nil),
 		(*SnapshotRecord_FailureStreak)(nil),
+		(*SnapshotRecord_ItemReview)(nil),
+		(*SnapshotRecord_Pointer)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -375,6 +375,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Triggers
 	//	*ReadRequest_Logs
 	//	*ReadRequest_Runs
+	//	*ReadRequest_Review
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -941,6 +942,15 @@ func (x *ReadRequest) GetRuns() *RunsQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetReview() *ReviewQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Review); ok {
+			return x.Review
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1153,6 +1163,10 @@ type ReadRequest_Runs struct {
 	Runs *RunsQuery `protobuf:"bytes,133,opt,name=runs,proto3,oneof"`
 }
 
+type ReadRequest_Review struct {
+	Review *ReviewQuery `protobuf:"bytes,134,opt,name=review,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1256,6 +1270,8 @@ func (*ReadRequest_Triggers) isReadRequest_Query() {}
 func (*ReadRequest_Logs) isReadRequest_Query() {}
 
 func (*ReadRequest_Runs) isReadRequest_Query() {}
+
+func (*ReadRequest_Review) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4751,6 +4767,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Triggers
 	//	*ReadResponse_Logs
 	//	*ReadResponse_Runs
+	//	*ReadResponse_Review
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5324,6 +5341,15 @@ func (x *ReadResponse) GetRuns() *RunsAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetReview() *ReviewAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Review); ok {
+			return x.Review
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5536,6 +5562,10 @@ type ReadResponse_Runs struct {
 	Runs *RunsAnswer `protobuf:"bytes,133,opt,name=runs,proto3,oneof"`
 }
 
+type ReadResponse_Review struct {
+	Review *ReviewAnswer `protobuf:"bytes,134,opt,name=review,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -5639,6 +5669,8 @@ func (*ReadResponse_Triggers) isReadResponse_Answer() {}
 func (*ReadResponse_Logs) isReadResponse_Answer() {}
 
 func (*ReadResponse_Runs) isReadResponse_Answer() {}
+
+func (*ReadResponse_Review) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6109,6 +6141,7 @@ type LeaseRow struct {
 	HeldBack         string                 `protobuf:"bytes,9,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`    // of a ready item: paused, running_limit or rate_limit, if a rule allows no grant now
 	Rule             string                 `protobuf:"bytes,10,opt,name=rule,proto3" json:"rule,omitempty"`                           // the pattern of that rule
 	Running          *AttemptRow            `protobuf:"bytes,11,opt,name=running,proto3" json:"running,omitempty"`                     // of a held item whose holder has named its process or reported something
+	Landing          *Landing               `protobuf:"bytes,12,opt,name=landing,proto3" json:"landing,omitempty"`                     // under work --git
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -6216,6 +6249,13 @@ func (x *LeaseRow) GetRule() string {
 func (x *LeaseRow) GetRunning() *AttemptRow {
 	if x != nil {
 		return x.Running
+	}
+	return nil
+}
+
+func (x *LeaseRow) GetLanding() *Landing {
+	if x != nil {
+		return x.Landing
 	}
 	return nil
 }
@@ -6463,6 +6503,7 @@ type ItemResult struct {
 	Generation     uint64                 `protobuf:"varint,14,opt,name=generation,proto3" json:"generation,omitempty"`
 	BlockedBy      []string               `protobuf:"bytes,15,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                 // the first three items that it still needs
 	ResultWithheld bool                   `protobuf:"varint,16,opt,name=result_withheld,json=resultWithheld,proto3" json:"result_withheld,omitempty"` // the result is stored under a key that the caller's credential does not reach
+	Landing        *Landing               `protobuf:"bytes,17,opt,name=landing,proto3" json:"landing,omitempty"`                                      // under work --git
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6607,6 +6648,13 @@ func (x *ItemResult) GetResultWithheld() bool {
 		return x.ResultWithheld
 	}
 	return false
+}
+
+func (x *ItemResult) GetLanding() *Landing {
+	if x != nil {
+		return x.Landing
+	}
+	return nil
 }
 
 type EventsAnswer struct {
@@ -8335,8 +8383,9 @@ func (x *WhoReadAnswer) GetDropped() uint64 {
 type WhyAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*WhyRow              `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
-	Running       *AttemptRow            `protobuf:"bytes,2,opt,name=running,proto3" json:"running,omitempty"` // as in LeaseRow
-	Sums          []*pb.Count            `protobuf:"bytes,3,rep,name=sums,proto3" json:"sums,omitempty"`       // of all attempts at the item
+	Running       *AttemptRow            `protobuf:"bytes,2,opt,name=running,proto3" json:"running,omitempty"`   // as in LeaseRow
+	Sums          []*pb.Count            `protobuf:"bytes,3,rep,name=sums,proto3" json:"sums,omitempty"`         // of all attempts at the item
+	Landings      []*Landing             `protobuf:"bytes,4,rep,name=landings,proto3" json:"landings,omitempty"` // of its attempts under work --git, the newest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8388,6 +8437,13 @@ func (x *WhyAnswer) GetRunning() *AttemptRow {
 func (x *WhyAnswer) GetSums() []*pb.Count {
 	if x != nil {
 		return x.Sums
+	}
+	return nil
+}
+
+func (x *WhyAnswer) GetLandings() []*Landing {
+	if x != nil {
+		return x.Landings
 	}
 	return nil
 }
@@ -12665,7 +12721,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x15fsm/pb/attempts.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1atransport/pb/landing.proto\x1a\x15fsm/pb/attempts.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -12677,7 +12733,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xdc\x17\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x92\x18\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -12744,7 +12800,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04find\x18\x82\x01 \x01(\v2\x17.raftboard.v1.FindQueryH\x00R\x04find\x12:\n" +
 	"\btriggers\x18\x83\x01 \x01(\v2\x1b.raftboard.v1.TriggersQueryH\x00R\btriggers\x12.\n" +
 	"\x04logs\x18\x84\x01 \x01(\v2\x17.raftboard.v1.LogsQueryH\x00R\x04logs\x12.\n" +
-	"\x04runs\x18\x85\x01 \x01(\v2\x17.raftboard.v1.RunsQueryH\x00R\x04runsB\a\n" +
+	"\x04runs\x18\x85\x01 \x01(\v2\x17.raftboard.v1.RunsQueryH\x00R\x04runs\x124\n" +
+	"\x06review\x18\x86\x01 \x01(\v2\x19.raftboard.v1.ReviewQueryH\x00R\x06reviewB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -13014,7 +13071,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xd3\x18\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x8a\x19\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -13081,7 +13138,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04find\x18\x82\x01 \x01(\v2\x18.raftboard.v1.FindAnswerH\x00R\x04find\x12;\n" +
 	"\btriggers\x18\x83\x01 \x01(\v2\x1c.raftboard.v1.TriggersAnswerH\x00R\btriggers\x12/\n" +
 	"\x04logs\x18\x84\x01 \x01(\v2\x18.raftboard.v1.LogsAnswerH\x00R\x04logs\x12/\n" +
-	"\x04runs\x18\x85\x01 \x01(\v2\x18.raftboard.v1.RunsAnswerH\x00R\x04runsB\b\n" +
+	"\x04runs\x18\x85\x01 \x01(\v2\x18.raftboard.v1.RunsAnswerH\x00R\x04runs\x125\n" +
+	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06reviewB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -13121,7 +13179,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"R\n" +
 	"\fLeasesAnswer\x12.\n" +
 	"\x06leases\x18\x01 \x03(\v2\x16.raftboard.v1.LeaseRowR\x06leases\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xb0\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xe1\x03\n" +
 	"\bLeaseRow\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.raftboard.board.v1.LeaseR\x05lease\x12\"\n" +
 	"\rexpires_in_ms\x18\x02 \x01(\x03R\vexpiresInMs\x12 \n" +
@@ -13137,7 +13195,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\theld_back\x18\t \x01(\tR\bheldBack\x12\x12\n" +
 	"\x04rule\x18\n" +
 	" \x01(\tR\x04rule\x122\n" +
-	"\arunning\x18\v \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\"\xa2\x02\n" +
+	"\arunning\x18\v \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12/\n" +
+	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\xa2\x02\n" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
@@ -13157,7 +13216,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xf1\x03\n" +
+	"incomplete\"\xa2\x04\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -13184,7 +13243,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"generation\x12\x1d\n" +
 	"\n" +
 	"blocked_by\x18\x0f \x03(\tR\tblockedBy\x12'\n" +
-	"\x0fresult_withheld\x18\x10 \x01(\bR\x0eresultWithheld\"\x96\x01\n" +
+	"\x0fresult_withheld\x18\x10 \x01(\bR\x0eresultWithheld\x12/\n" +
+	"\alanding\x18\x11 \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -13351,11 +13411,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x121\n" +
 	"\areaders\x18\x02 \x03(\v2\x17.raftboard.v1.ReaderRowR\areaders\x12\x1c\n" +
 	"\tforgotten\x18\x03 \x01(\x04R\tforgotten\x12\x18\n" +
-	"\adropped\x18\x04 \x01(\x04R\adropped\"\x98\x01\n" +
+	"\adropped\x18\x04 \x01(\x04R\adropped\"\xcb\x01\n" +
 	"\tWhyAnswer\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.raftboard.v1.WhyRowR\x04rows\x122\n" +
 	"\arunning\x18\x02 \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12-\n" +
-	"\x04sums\x18\x03 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\"\xe6\x01\n" +
+	"\x04sums\x18\x03 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x121\n" +
+	"\blandings\x18\x04 \x03(\v2\x15.raftboard.v1.LandingR\blandings\"\xe6\x01\n" +
 	"\x06WhyRow\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x10\n" +
 	"\x03who\x18\x02 \x01(\tR\x03who\x12\x14\n" +
@@ -13911,57 +13972,60 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*TriggersQuery)(nil),      // 171: raftboard.v1.TriggersQuery
 	(*LogsQuery)(nil),          // 172: raftboard.v1.LogsQuery
 	(*RunsQuery)(nil),          // 173: raftboard.v1.RunsQuery
-	(pb.LeaseState)(0),         // 174: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 175: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 176: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 177: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 178: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),         // 179: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),         // 180: raftboard.v1.ProcessRow
-	(*pb.Execution)(nil),       // 181: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 182: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 183: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 184: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 185: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 186: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 187: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 188: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 189: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 190: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 191: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 192: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),        // 193: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),         // 194: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),        // 195: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),          // 196: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),         // 197: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),     // 198: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),         // 199: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),         // 200: raftboard.v1.RunsAnswer
-	(*pb.Entry)(nil),           // 201: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 202: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 203: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 204: raftboard.board.v1.Mark
-	(*AttemptRow)(nil),         // 205: raftboard.v1.AttemptRow
-	(*pb.Count)(nil),           // 206: raftboard.board.v1.Count
-	(*pb.Event)(nil),           // 207: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 208: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 209: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 210: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 211: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 212: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 213: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 214: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 215: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 216: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 217: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 218: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 219: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 220: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 221: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 222: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 223: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 224: raftboard.board.v1.Actor
+	(*ReviewQuery)(nil),        // 174: raftboard.v1.ReviewQuery
+	(pb.LeaseState)(0),         // 175: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 176: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 177: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 178: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 179: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),         // 180: raftboard.board.v1.ItemStatus
+	(*ProcessRow)(nil),         // 181: raftboard.v1.ProcessRow
+	(*pb.Execution)(nil),       // 182: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 183: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 184: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 185: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 186: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 187: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 188: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 189: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 190: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 191: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 192: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 193: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),        // 194: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),         // 195: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),        // 196: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),          // 197: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),         // 198: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),     // 199: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),         // 200: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),         // 201: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),       // 202: raftboard.v1.ReviewAnswer
+	(*pb.Entry)(nil),           // 203: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 204: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 205: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 206: raftboard.board.v1.Mark
+	(*AttemptRow)(nil),         // 207: raftboard.v1.AttemptRow
+	(*Landing)(nil),            // 208: raftboard.v1.Landing
+	(*pb.Count)(nil),           // 209: raftboard.board.v1.Count
+	(*pb.Event)(nil),           // 210: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 211: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 212: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 213: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 214: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 215: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 216: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 217: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 218: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 219: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 220: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 221: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 222: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 223: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 224: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 225: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 226: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 227: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	153, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -14020,253 +14084,258 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	171, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
 	172, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
 	173, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	174, // 56: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	175, // 57: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	15,  // 58: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	176, // 59: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	177, // 60: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	178, // 61: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	26,  // 62: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	65,  // 63: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	27,  // 64: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	27,  // 65: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	27,  // 66: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	27,  // 67: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	29,  // 68: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	31,  // 69: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	32,  // 70: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	179, // 71: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	177, // 72: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	34,  // 73: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	27,  // 74: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	180, // 75: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	36,  // 76: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	38,  // 77: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	181, // 78: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	154, // 79: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 80: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	178, // 81: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	59,  // 82: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	60,  // 83: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	62,  // 84: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	63,  // 85: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	64,  // 86: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	70,  // 87: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	71,  // 88: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	72,  // 89: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	78,  // 90: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	93,  // 91: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	80,  // 92: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	82,  // 93: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	81,  // 94: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	89,  // 95: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	90,  // 96: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	77,  // 97: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	66,  // 98: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	67,  // 99: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	25,  // 100: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	84,  // 101: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	87,  // 102: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	85,  // 103: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	86,  // 104: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	88,  // 105: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	56,  // 106: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	182, // 107: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	183, // 108: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	184, // 109: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	185, // 110: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	186, // 111: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	187, // 112: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	188, // 113: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	189, // 114: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	190, // 115: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	191, // 116: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	40,  // 117: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	192, // 118: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 119: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 120: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	28,  // 121: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	30,  // 122: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	33,  // 123: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	35,  // 124: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	37,  // 125: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	193, // 126: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	194, // 127: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	195, // 128: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	196, // 129: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	197, // 130: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	198, // 131: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	199, // 132: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	200, // 133: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	201, // 134: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	202, // 135: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	203, // 136: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	204, // 137: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	201, // 138: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	204, // 139: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	61,  // 140: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	201, // 141: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	202, // 142: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	204, // 143: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	65,  // 144: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	202, // 145: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	179, // 146: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	205, // 147: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	177, // 148: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	202, // 149: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 150: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	206, // 151: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 152: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	68,  // 153: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	179, // 154: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	207, // 155: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	208, // 156: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	177, // 157: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	209, // 158: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	73,  // 159: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	210, // 160: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	177, // 161: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	207, // 162: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	211, // 163: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	75,  // 164: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	74,  // 165: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	212, // 166: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	203, // 167: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	213, // 168: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 169: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	201, // 170: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	201, // 171: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	76,  // 172: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	79,  // 173: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	214, // 174: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	204, // 175: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	201, // 176: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	204, // 177: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	83,  // 178: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	92,  // 179: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	201, // 180: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	215, // 181: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	216, // 182: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	217, // 183: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	218, // 184: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	84,  // 185: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	219, // 186: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	92,  // 187: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	91,  // 188: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	205, // 189: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	206, // 190: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	212, // 191: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	220, // 192: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	221, // 193: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	202, // 194: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 195: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 196: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	95,  // 197: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	94,  // 198: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 199: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	58,  // 200: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	97,  // 201: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	96,  // 202: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 203: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	175, // 204: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	102, // 205: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	201, // 206: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	103, // 207: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	104, // 208: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	106, // 209: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	154, // 210: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	98,  // 211: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	99,  // 212: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	105, // 213: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	207, // 214: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	201, // 215: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	109, // 216: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	110, // 217: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	111, // 218: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	222, // 219: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	214, // 220: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 221: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 222: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	79,  // 223: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	114, // 224: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	117, // 225: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	116, // 226: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	115, // 227: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 228: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 229: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 230: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	223, // 231: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	224, // 232: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	223, // 233: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 234: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	223, // 235: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 236: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	223, // 237: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	136, // 238: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	223, // 239: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	223, // 240: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 241: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	223, // 242: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	153, // 243: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	143, // 244: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	154, // 245: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 246: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	144, // 247: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	154, // 248: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 249: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 250: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 251: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 252: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 253: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 254: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 255: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 256: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	118, // 257: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	120, // 258: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	122, // 259: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	124, // 260: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	126, // 261: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	128, // 262: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	130, // 263: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	132, // 264: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	134, // 265: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	137, // 266: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	139, // 267: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	141, // 268: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	143, // 269: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	145, // 270: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	147, // 271: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	151, // 272: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	149, // 273: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 274: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 275: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 276: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 277: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 278: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 279: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 280: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	119, // 281: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	121, // 282: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	123, // 283: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	125, // 284: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	127, // 285: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	129, // 286: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	131, // 287: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	133, // 288: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	135, // 289: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	138, // 290: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	140, // 291: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	142, // 292: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	144, // 293: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	146, // 294: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	148, // 295: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	152, // 296: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	150, // 297: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	274, // [274:298] is the sub-list for method output_type
-	250, // [250:274] is the sub-list for method input_type
-	250, // [250:250] is the sub-list for extension type_name
-	250, // [250:250] is the sub-list for extension extendee
-	0,   // [0:250] is the sub-list for field type_name
+	174, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	175, // 57: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	176, // 58: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	15,  // 59: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	177, // 60: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	178, // 61: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	179, // 62: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	26,  // 63: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	65,  // 64: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	27,  // 65: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	27,  // 66: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	27,  // 67: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	27,  // 68: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	29,  // 69: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	31,  // 70: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	32,  // 71: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	180, // 72: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	178, // 73: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	34,  // 74: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	27,  // 75: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	181, // 76: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	36,  // 77: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	38,  // 78: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	182, // 79: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	154, // 80: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 81: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	179, // 82: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	59,  // 83: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	60,  // 84: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	62,  // 85: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	63,  // 86: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	64,  // 87: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	70,  // 88: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	71,  // 89: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	72,  // 90: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	78,  // 91: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	93,  // 92: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	80,  // 93: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	82,  // 94: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	81,  // 95: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	89,  // 96: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	90,  // 97: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	77,  // 98: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	66,  // 99: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	67,  // 100: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	25,  // 101: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	84,  // 102: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	87,  // 103: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	85,  // 104: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	86,  // 105: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	88,  // 106: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	56,  // 107: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	183, // 108: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	184, // 109: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	185, // 110: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	186, // 111: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	187, // 112: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	188, // 113: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	189, // 114: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	190, // 115: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	191, // 116: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	192, // 117: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	40,  // 118: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	193, // 119: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 120: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 121: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	28,  // 122: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	30,  // 123: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	33,  // 124: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	35,  // 125: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	37,  // 126: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	194, // 127: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	195, // 128: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	196, // 129: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	197, // 130: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	198, // 131: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	199, // 132: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	200, // 133: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	201, // 134: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	202, // 135: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	203, // 136: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	204, // 137: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	205, // 138: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	206, // 139: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	203, // 140: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	206, // 141: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	61,  // 142: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	203, // 143: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	204, // 144: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	206, // 145: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	65,  // 146: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	204, // 147: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	180, // 148: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	207, // 149: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	208, // 150: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	178, // 151: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	204, // 152: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 153: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	209, // 154: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	69,  // 155: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	68,  // 156: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	180, // 157: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	208, // 158: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	210, // 159: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	211, // 160: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	178, // 161: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	212, // 162: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	73,  // 163: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	213, // 164: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	178, // 165: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	210, // 166: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	214, // 167: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	75,  // 168: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	74,  // 169: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	215, // 170: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	205, // 171: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	216, // 172: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 173: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	203, // 174: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	203, // 175: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	76,  // 176: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	79,  // 177: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	217, // 178: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	206, // 179: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	203, // 180: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	206, // 181: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	83,  // 182: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	92,  // 183: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	203, // 184: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	218, // 185: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	219, // 186: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	220, // 187: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	221, // 188: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	84,  // 189: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	222, // 190: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	92,  // 191: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	91,  // 192: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	207, // 193: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	209, // 194: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	208, // 195: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	215, // 196: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	223, // 197: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	224, // 198: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	204, // 199: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 200: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 201: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	95,  // 202: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	94,  // 203: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 204: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	58,  // 205: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	97,  // 206: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	96,  // 207: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 208: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	176, // 209: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	102, // 210: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	203, // 211: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	103, // 212: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	104, // 213: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	106, // 214: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	154, // 215: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	98,  // 216: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	99,  // 217: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	105, // 218: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	210, // 219: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	203, // 220: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	109, // 221: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	110, // 222: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	111, // 223: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	225, // 224: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	217, // 225: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 226: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 227: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	79,  // 228: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	114, // 229: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	117, // 230: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	116, // 231: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	115, // 232: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 233: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 234: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 235: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	226, // 236: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	227, // 237: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	226, // 238: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 239: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	226, // 240: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 241: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	226, // 242: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	136, // 243: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	226, // 244: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	226, // 245: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 246: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	226, // 247: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	153, // 248: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	143, // 249: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	154, // 250: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 251: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	144, // 252: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	154, // 253: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 254: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 255: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 256: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 257: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 258: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 259: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 260: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 261: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	118, // 262: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	120, // 263: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	122, // 264: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	124, // 265: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	126, // 266: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	128, // 267: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	130, // 268: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	132, // 269: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	134, // 270: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	137, // 271: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	139, // 272: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	141, // 273: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	143, // 274: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	145, // 275: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	147, // 276: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	151, // 277: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	149, // 278: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 279: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 280: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 281: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 282: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 283: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 284: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 285: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	119, // 286: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	121, // 287: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	123, // 288: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	125, // 289: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	127, // 290: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	129, // 291: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	131, // 292: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	133, // 293: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	135, // 294: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	138, // 295: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	140, // 296: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	142, // 297: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	144, // 298: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	146, // 299: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	148, // 300: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	152, // 301: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	150, // 302: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	279, // [279:303] is the sub-list for method output_type
+	255, // [255:279] is the sub-list for method input_type
+	255, // [255:255] is the sub-list for extension type_name
+	255, // [255:255] is the sub-list for extension extendee
+	0,   // [0:255] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -14279,6 +14348,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_team_proto_init()
 	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_attempts_proto_init()
+	file_transport_pb_landing_proto_init()
 	file_transport_pb_service_proto_msgTypes[3].OneofWrappers = []any{
 		(*ReadRequest_Get)(nil),
 		(*ReadRequest_History)(nil),
@@ -14332,6 +14402,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Triggers)(nil),
 		(*ReadRequest_Logs)(nil),
 		(*ReadRequest_Runs)(nil),
+		(*ReadRequest_Review)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[56].OneofWrappers = []any{
@@ -14387,6 +14458,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Triggers)(nil),
 		(*ReadResponse_Logs)(nil),
 		(*ReadResponse_Runs)(nil),
+		(*ReadResponse_Review)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[92].OneofWrappers = []any{

@@ -1,0 +1,30 @@
+package client
+
+import (
+	"context"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Review reads what [boardpb.Review] and [boardpb.MovePointer] have stored.
+func (b *Board) Review(ctx context.Context, q *wirepb.ReviewQuery, opts ReadOptions) (*wirepb.ReviewAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Review{Review: q}})
+	return resp.GetReview(), at, err
+}
+
+// CompleteAfter runs some operations and then completes the item, all or nothing. Once that is accepted,
+// [Board.Work] and [Lease.Finish] report the item as done, whatever the work returns.
+func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Done, cites []string) (*boardpb.Result, error) {
+	if err := checkResultSize(done.Result); err != nil {
+		return nil, err
+	}
+	op := &boardpb.Complete{Key: l.Key(), Generation: l.Generation(), Result: done.Result, ResultsKey: done.ResultsKey, Cites: cites}
+	l.noteResult(done)
+	res, err := l.loop.Txn(ctx, nil, append(ops[:len(ops):len(ops)], &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: op}}))
+	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK {
+		l.elsewhere.Store(new(l.attemptWith(AttemptDone, nil)))
+		l.finish()
+	}
+	return res, err
+}

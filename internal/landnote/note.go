@@ -1,0 +1,37 @@
+package landnote
+
+// The stages of an attempt.
+const (
+	Working   = "working"
+	Waiting   = "waiting" // in line to land
+	Checking  = "checking"
+	HeldUp    = "held_up" // by something that is not the item's fault
+	Landed    = "landed"
+	Unchanged = "unchanged"
+	Saved     = "saved"
+	Abandoned = "abandoned" // no worker writes it: the attempt ended in one of the first three stages
+)
+
+// Note is what a worker says of one attempt. Whoever reads it must treat every field as another's text.
+type Note struct {
+	Branch       string   `json:"branch"`
+	Stage        string   `json:"stage"`
+	Commit       string   `json:"commit,omitempty"` // that landed, or that Ref has
+	Files        []string `json:"files,omitempty"`  // the first few
+	FilesChanged uint32   `json:"files_changed,omitempty"`
+	Ref          string   `json:"ref,omitempty"`     // where the work is saved, or will be if it does not land
+	OnlyOn       string   `json:"only_on,omitempty"` // the host that has Ref, if the remote does not
+	Problem      string   `json:"problem,omitempty"`
+
+	From *Work `json:"from,omitempty"` // what this attempt started from
+	Next *Work `json:"next,omitempty"` // what the next one starts from, if the worker ended this one itself
+}
+
+// Work is saved work that a later attempt goes on with.
+type Work struct {
+	Ref    string `json:"ref"`
+	Commit string `json:"commit"`
+	// FinishedFor is set if the work only has to land. It is a hash of the task that the command was given.
+	FinishedFor string `json:"finished_for,omitempty"`
+	Postponed   int    `json:"postponed,omitempty"` // how often it has been put off
+}
