@@ -27,7 +27,8 @@ const shortCommand = 20 * time.Millisecond
 // Runner runs one command for many items. It is safe for concurrent use.
 type Runner struct {
 	Argv  []string
-	Text  bool // the output is text even if it looks like JSON
+	Dir   string // "": the worker's own
+	Text  bool   // the output is text even if it looks like JSON
 	Guard *Guard
 
 	RequireFinish bool   // the command completes its item itself, so its output is only logged
@@ -106,7 +107,7 @@ func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env 
 // pipe or, with WaitDelay, drops what it has not read yet.
 func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {
 	cmd := exec.Command(r.Argv[0], r.Argv[1:]...)
-	cmd.Env = env
+	cmd.Env, cmd.Dir = env, r.Dir
 	outPipe, err := pipeTo(stdout)
 	if err != nil {
 		return notStarted(err)

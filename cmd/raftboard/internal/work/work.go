@@ -30,7 +30,7 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{a.postCommand(), remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
 		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
-		a.loopCommand(), a.runCommand(), a.needsCommand(), a.progressCommand(), remote.NotingNested(a.resultsCommand()), remote.NotingNested(a.purgeCommand())}
+		a.loopCommand(), a.runCommand(), a.needsCommand(), a.progressCommand(), a.landingCommand(), remote.NotingNested(a.resultsCommand()), remote.NotingNested(a.purgeCommand())}
 }
 
 // claimFlags are shared by claim and run.

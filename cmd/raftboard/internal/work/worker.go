@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/transfer"
@@ -33,6 +34,7 @@ func (a *app) workerCommand() *cobra.Command {
 	var opts client.WorkOptions
 	var runner job.Runner
 	var batch int
+	var git land.Options
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue",
 		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
@@ -48,6 +50,11 @@ For one coding agent on each item: raftboard work 'claims/*' --require-finish --
 The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
 only logged, and an exit without a completion fails the attempt. The item of a trigger only reports
 an event, so say with --instruction what the agent should do about it.
+
+With --git BRANCH, started in a clone, CMD runs in a new work tree at the branch's tip. The worker
+commits what CMD changed, runs --check on the newest tip, and completes the item and merges in one
+step. After a conflict or a failed check, the next attempt goes on with that work, and finds the
+conflicting files in RAFTBOARD_CONFLICTS. Work that does not land is saved; "raftboard why" says where.
 
 With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
@@ -85,6 +92,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
 			}
+			if err := checkGitFlags(c.Flags(), git); err != nil {
+				return err
+			}
 			if c.Flags().Changed("batch") {
 				if err := checkBatch(batch, &runner); err != nil {
 					return err
@@ -102,13 +112,16 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
 			}
 			opts.BackOffAlone = runner.RequireFinish
-			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1])
+			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1]) || git.Name != ""
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
 				return err
 			}
 			path, err := exec.LookPath(args[1])
 			if err != nil {
 				return exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
+			}
+			if git.Name != "" { // it runs in another directory
+				path = cli.FromRoot(path)
 			}
 			opts.Pattern, runner.Argv = cli.AsPattern(args[0]), append([]string{path}, args[2:]...)
 			b, err := a.remote.Board(ctx)
@@ -123,7 +136,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = attemptsFor(opts.Pattern, described.GetHead().GetSettings())
 			}
-			return a.work(ctx, b, opts, batch, &runner)
+			return a.work(ctx, b, opts, batch, git, &runner)
 		}})
 	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "run this many commands at once")
 	c.Flags().IntVar(&batch, "batch", 0, "give each command up to this many items as JSON Lines (default: one item, as it is)")
@@ -139,6 +152,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
 		"with --require-finish, put a prompt with the item on stdin (default: if CMD is claude, codex, gemini or opencode)")
 	c.Flags().StringVar(&runner.Instruction, "instruction", "", "with --require-finish, put this `text` into each item's prompt; it implies --prompt")
+	declareGitFlags(c.Flags(), &git)
 	return c
 }
 
@@ -162,6 +176,7 @@ func attemptsFor(pattern string, settings *boardpb.BoardSettings) uint32 {
 type workRun struct {
 	*app
 	runner      *job.Runner
+	branch      *land.Branch // nil without --git
 	display     *workDisplay
 	urls        *nodeURLs
 	timeLimit   time.Duration
@@ -171,7 +186,7 @@ type workRun struct {
 }
 
 // work runs the worker. With a batch of 0, each command gets one bare item.
-func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, runner *job.Runner) error {
+func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, git land.Options, runner *job.Runner) error {
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
@@ -189,9 +204,12 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 
 	w := &workRun{app: a, runner: runner, display: display, urls: a.urlsToFind(), timeLimit: opts.TimeLimit,
 		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted}
-	if batch == 0 {
+	switch {
+	case git.Name != "":
+		err = w.workOnBranch(b, opts, git)
+	case batch == 0:
 		err = b.Work(ctx, opts, w.workOnItem)
-	} else {
+	default:
 		err = w.workInBatches(b, opts, batch)
 	}
 	if err == nil && (aborted.Err() != nil || ctx.Err() != nil && opts.UntilEmpty) {
@@ -202,12 +220,10 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 
 func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done client.Done, err error) {
 	w.runner.Guard.WatchLoop(lease.Loop().ID())
-	running, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	if err = w.checkLogin(); err == nil {
-		done.Result, err = w.runFor(running, lease)
+		done.Result, err = w.runFor(ctx, lease)
 		done.FromStdout = err == nil
 	}
-	stop()
 	if w.loopPerItem {
 		w.forgetLoopAfter(lease)
 		// If it has ended, the worker sends nothing that the board would refuse.
@@ -268,10 +284,22 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, erro
 		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	if w.runner.Prompt {
-		input = promptFor(ctx, lease, input, w.runner.Instruction)
+	env, log := append(env, slotEnv(lease)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] "))
+	if w.branch != nil {
+		return nil, w.landItem(ctx, lease, input, env, log)
 	}
-	result, err := w.runner.Run(ctx, input, append(env, slotEnv(lease)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] ")))
+	return w.runIn(ctx, lease, input, land.Place{Env: env}, log)
+}
+
+func (w *workRun) runIn(ctx context.Context, lease *client.Lease, input []byte, place land.Place, log job.Log) ([]byte, error) {
+	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
+	defer stop()
+	if w.runner.Prompt {
+		input = append(promptFor(ctx, lease, input, w.runner.Instruction), place.Rules...)
+	}
+	runner := *w.runner
+	runner.Dir = place.Dir
+	result, err := runner.Run(ctx, input, place.Env, log)
 	return result, w.explain(lease, err)
 }
 

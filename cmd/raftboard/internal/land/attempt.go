@@ -1,0 +1,282 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/landnote"
+	"raftboard/internal/planted"
+	wirepb "raftboard/transport/pb"
+)
+
+// Task is a claimed item, and the command that works on it.
+type Task struct {
+	Lease *client.Lease
+	Input []byte
+	Env   []string
+	Log   job.Log
+	Run   func(context.Context, Place) (result []byte, err error)
+}
+
+// Place is where a command runs.
+type Place struct {
+	Dir   string
+	Env   []string
+	Rules string // for an agent's prompt
+}
+
+type attempt struct {
+	*Branch
+	Task
+	id   attemptID
+	tree *tree
+	note landnote.Note
+
+	done    client.Done
+	cites   []string
+	offered bool // the board has done and cites
+	// The candidate is the work on top of checkedOn. It has passed the check.
+	candidate, checkedOn string
+	inDoubt              bool // a completion got no answer
+}
+
+// mendable is a failure after which the next attempt goes on with the work.
+type mendable struct{ error }
+
+func (m mendable) Unwrap() error { return m.error }
+
+// Attempt runs a task in a work tree of its own. It returns nil once it has completed the item. Otherwise it has saved
+// the work, and the error is that of a work function.
+func (b *Branch) Attempt(ctx context.Context, task Task) error {
+	task.Env = b.clone.environment(task.Env)
+	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}}
+	err := a.work(ctx)
+	if a.tree == nil {
+		return err
+	}
+	if _, is := errors.AsType[mendable](err); is {
+		a.note.Next = &landnote.Work{}
+	}
+	interrupted := ctx.Err() != nil
+	ctx = context.WithoutCancel(ctx)
+	if err != nil {
+		if interrupted && a.note.Stage != landnote.HeldUp {
+			a.note.Next = nil
+		}
+		if unsaved := a.saveOwn(ctx); unsaved != nil {
+			b.warn(ctx, unsaved)
+			return err
+		}
+	}
+	b.warn(ctx, a.tree.remove())
+	return err
+}
+
+func (a *attempt) work(ctx context.Context) error {
+	item, err := a.readOwnItem(ctx)
+	if err != nil {
+		return err
+	}
+	a.note = landnote.Note{Branch: a.Name, From: a.earlierWork(item)}
+	v, err := a.look(ctx)
+	if err == nil {
+		err = a.fetchEarlier(ctx)
+	}
+	if err != nil {
+		return a.putOff(ctx, err)
+	}
+	a.tree = a.newTree(a.id, v.base(), a.Env)
+	a.note.Ref = a.tree.Ref
+	if from := a.note.From; from != nil && from.FinishedFor != "" {
+		err = a.takeOver(ctx, from.Commit, item.Review.Offer)
+	} else {
+		err = a.runCommand(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	planted.Point("land.committed")
+	return a.land(ctx)
+}
+
+// runCommand ends with the work committed and the result at hand.
+func (a *attempt) runCommand(ctx context.Context) error {
+	conflicts, err := a.prepare(ctx)
+	if err != nil && ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil { // a mistake in the flags is more likely than bad luck
+		return fmt.Errorf("%w: %w", job.ErrNotStarted, err)
+	}
+	if err != nil {
+		return a.putOff(ctx, err)
+	}
+	a.prepared.Store(true)
+	if err := a.beginReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN); err != nil {
+		return err
+	}
+	a.tree.InUse = true
+	if err := a.tree.writeRecord(); err != nil {
+		return a.putOff(ctx, err)
+	}
+	planted.Point("land.prepared")
+	place := a.place()
+	const namedInEnv = 200
+	place.Env = append(place.Env, "RAFTBOARD_CONFLICTS="+strings.Join(conflicts[:min(len(conflicts), namedInEnv)], "\n"))
+	place.Rules = a.rules(conflicts)
+	limited, cancel := a.limited(ctx)
+	result, ended := a.Run(limited, place)
+	cancel()
+	if _, exitedWell := errors.AsType[*job.UnfinishedError](ended); ended != nil && !exitedWell {
+		return ended
+	}
+	item, err := a.readOwnItem(ctx)
+	switch offer := item.GetReview().GetOffer(); {
+	case err != nil || offer == nil && ended != nil:
+		return cmp.Or(ended, err)
+	case offer != nil:
+		a.accept(offer, item.Lease.Owner)
+	default:
+		a.done = client.Done{Result: result, FromStdout: true}
+	}
+	limited, cancel = a.limited(ctx) // for the hooks
+	defer cancel()
+	return a.commit(limited)
+}
+
+func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
+	t := a.tree
+	steps := []func(context.Context) error{t.checkOut, t.updateSubmodules, t.copySettings}
+	if a.Setup != "" {
+		steps = append(steps, a.setUp, t.noteSetup)
+	}
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if t.submodules, err = t.inSubmodules(ctx, showChanges); err != nil || a.note.From == nil {
+		return nil, err
+	}
+	if conflicts, err = t.applyEarlier(ctx, a.note.From.Commit); err != nil && ctx.Err() == nil {
+		a.note.From = nil // or no attempt could ever start
+		a.prepared.Store(true)
+		err = fmt.Errorf("the earlier work does not apply, so the next attempt starts without it: %w", err)
+	}
+	return conflicts, err
+}
+
+// takeOver makes ready to land what an earlier attempt has finished.
+func (a *attempt) takeOver(ctx context.Context, commit string, offer *boardpb.Offer) error {
+	if err := a.tree.checkOut(ctx); err != nil {
+		return a.putOff(ctx, err)
+	}
+	a.log("the work of an earlier attempt only has to land, so the command does not run again")
+	a.tree.Commit = commit
+	a.accept(offer, a.Worker)
+	return a.beginReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME)
+}
+
+func (a *attempt) accept(offer *boardpb.Offer, me string) {
+	a.done, a.cites, a.offered = client.Done{Result: offer.Result}, offer.Cites, true
+	if offer.Worker == me { // only its owner may write that key
+		a.done.ResultsKey = offer.ResultsKey
+	}
+}
+
+func (a *attempt) beginReview(ctx context.Context, step boardpb.ReviewStep) error {
+	a.note.Stage = landnote.Working
+	return a.insist(ctx, func() error {
+		return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{a.id.review(step, a.note)}))
+	})
+}
+
+// readOwnItem fails if the lease has ended, perhaps by the command's own doing.
+func (a *attempt) readOwnItem(ctx context.Context) (item *wirepb.ReviewAnswer, err error) {
+	err = a.insist(ctx, func() (err error) {
+		item, _, err = a.Board.Review(ctx, &wirepb.ReviewQuery{Key: a.id.Key, WithResult: true}, client.ReadOptions{})
+		return err
+	})
+	if err == nil && !a.id.holds(item.Lease) {
+		return nil, client.ErrLost
+	}
+	return item, err
+}
+
+// insist repeats a call to the board for as long as the lease lasts.
+func (a *attempt) insist(ctx context.Context, call func() error) error {
+	for n := 0; ; n++ {
+		err := call()
+		if err == nil || isFinal(err) || errors.Is(err, errTipMoved) {
+			return err
+		}
+		if a.warn(ctx, err); concurrent.Sleep(ctx, pause(n, 2*time.Second)) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// tell shows readers how far the attempt is. Landing does not depend on it.
+func (a *attempt) tell(ctx context.Context, stage string, problem error) {
+	words := ""
+	if problem != nil {
+		words = cut(a.Mask(problem.Error()), 600)
+	}
+	if a.warn(ctx, problem); stage != a.note.Stage || words != a.note.Problem {
+		a.note.Stage, a.note.Problem = stage, words
+		a.warn(ctx, a.storeNote(ctx, a.id, a.note))
+	}
+}
+
+// putOff gives back an item whose command cannot start now. It waits first, or the slot would run through the whole queue.
+func (a *attempt) putOff(ctx context.Context, problem error) error {
+	a.note.Ref = ""
+	a.tell(ctx, landnote.HeldUp, problem)
+	if a.wait(ctx, 2+len(a.Lease.Previous())); ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return client.RetryAfter(time.Second, problem)
+}
+
+func (a *attempt) place() Place {
+	dir := filepath.Join(a.tree.Dir, a.clone.subdir)
+	_ = os.MkdirAll(dir, 0o777) // if that fails, so does the start of the command
+	return Place{Dir: dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir})}
+}
+
+func (a *attempt) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	if a.TimeLimit == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, a.TimeLimit, fmt.Errorf("%w of %v", client.ErrTimeLimit, a.TimeLimit))
+}
+
+func (a *attempt) setUp(ctx context.Context) error { return a.shell(ctx, "setup", a.Setup) }
+
+// shell runs --setup or --check.
+func (a *attempt) shell(ctx context.Context, name, line string) error {
+	if line == "" {
+		return nil
+	}
+	ctx, cancel := a.limited(ctx)
+	defer cancel()
+	place, log := a.place(), a.Log
+	log.Stdout = log.Stderr // the board drops the standard output of an attempt once that is its result
+	_, err := (&job.Runner{Argv: []string{"sh", "-c", line}, Dir: place.Dir, Guard: a.Guard, RequireFinish: true}).Run(ctx, nil, place.Env, log)
+	if _, exitedWell := errors.AsType[*job.UnfinishedError](err); exitedWell {
+		return nil
+	}
+	return fmt.Errorf("the %s failed: %w", name, err)
+}
+
+func (a *attempt) log(format string, args ...any) {
+	_, _ = fmt.Fprintf(a.Log.Stderr, "raftboard: "+format+"\n", args...) // a log takes everything
+}

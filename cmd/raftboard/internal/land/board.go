@@ -1,0 +1,138 @@
+package land
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/landnote"
+	wirepb "raftboard/transport/pb"
+)
+
+// The pointers of a branch have its name behind these.
+const (
+	tipPointer   = "git/"
+	askedPointer = "git-asked/" // which stop a person was last asked about
+)
+
+// tip is the commit that the branch has to contain. Every writer of the board can forge it.
+type tip struct {
+	Commit      string `json:"commit"`
+	Ref         string `json:"ref,omitempty"` // the landing ref of the item that made it
+	Start       string `json:"start"`         // the name of the start ref
+	Incarnation string `json:"incarnation"`
+
+	stored []byte // nil if the board has no tip
+}
+
+func (b *Branch) readTip(ctx context.Context) (t tip, err error) {
+	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: tipPointer + b.Name}, client.ReadOptions{})
+	stored := got.GetPointer().GetValue()
+	if json.Unmarshal(stored, &t) != nil || !commitForm.MatchString(t.Commit) {
+		t = tip{}
+	}
+	t.stored = stored
+	return t, err
+}
+
+func (b *Branch) readItem(ctx context.Context, key string) (*wirepb.ReviewAnswer, error) {
+	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Key: key}, client.ReadOptions{})
+	return got, err
+}
+
+func (id attemptID) holds(l *boardpb.Lease) bool {
+	return l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == id.Generation
+}
+
+// ending is unspecified unless the item lists the attempt as ended.
+func (id attemptID) ending(l *boardpb.Lease) boardpb.EndedBy {
+	for _, p := range l.GetPrevious() {
+		if p.Generation == id.Generation {
+			return p.EndedBy
+		}
+	}
+	return boardpb.EndedBy_ENDED_BY_UNSPECIFIED
+}
+
+func (id attemptID) completed(l *boardpb.Lease) bool {
+	return id.ending(l) == boardpb.EndedBy_ENDED_BY_COMPLETED
+}
+
+func (id attemptID) noteIn(review *boardpb.ItemReview) (note landnote.Note) {
+	for _, stored := range review.GetNotes() {
+		if stored.Generation == id.Generation && json.Unmarshal(stored.Note, &note) != nil {
+			return landnote.Note{}
+		}
+	}
+	return note
+}
+
+func (id attemptID) review(step boardpb.ReviewStep, note landnote.Note) *boardpb.TxnOp {
+	return &boardpb.TxnOp{Op: &boardpb.TxnOp_Review{Review: &boardpb.Review{Key: id.Key, Generation: id.Generation, Step: step, Note: asJSON(note)}}}
+}
+
+// storeNote also works after the attempt has ended.
+func (b *Branch) storeNote(ctx context.Context, id attemptID, note landnote.Note) error {
+	op := id.review(boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED, note).GetReview()
+	return accepted(b.Board.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}}))
+}
+
+func (b *Branch) move(pointer string, from, to []byte) *boardpb.TxnOp {
+	return &boardpb.TxnOp{Op: &boardpb.TxnOp_MovePointer{MovePointer: &boardpb.MovePointer{Name: pointer + b.Name, From: from, To: to}}}
+}
+
+func (b *Branch) apply(ctx context.Context, ops ...*boardpb.TxnOp) error {
+	return accepted(b.Board.Txn(ctx, nil, ops))
+}
+
+var errTipMoved = errors.New("the tip has moved meanwhile")
+
+func accepted(res *boardpb.Result, err error) error {
+	switch {
+	case err != nil || res.Outcome == boardpb.Outcome_OUTCOME_OK:
+		return err
+	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
+		return errTipMoved
+	}
+	return &client.Error{Result: res}
+}
+
+// isFinal tells that the board has refused something, and that waiting will not help.
+func isFinal(err error) bool {
+	refused, is := errors.AsType[*client.Error](err)
+	return is && exitcode.OfResult(refused.Result) != exitcode.Unavailable && exitcode.OfResult(refused.Result) != exitcode.Limit
+}
+
+func asJSON(v any) []byte {
+	text, _ := json.Marshal(v) // this package's types have only texts and numbers
+	return text
+}
+
+// StoppedError says that nothing lands until a person acts.
+type StoppedError struct {
+	Branch, Cause, NextStep string
+
+	at tip
+}
+
+func (e *StoppedError) Error() string {
+	return fmt.Sprintf("landing on %s has stopped, because %s. %s", e.Branch, e.Cause, e.NextStep)
+}
+
+// ask puts one question to a person, however many workers meet the stop.
+func (b *Branch) ask(ctx context.Context, stop *StoppedError) error {
+	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: askedPointer + b.Name}, client.ReadOptions{})
+	asked, this := got.GetPointer().GetValue(), asJSON(shortHash(string(stop.at.stored), b.Board.Incarnation()))
+	if err != nil || string(asked) == string(this) {
+		return err
+	}
+	question := &boardpb.Post{To: []string{"human"}, Content: "Please help: " + stop.Error(), Under: &boardpb.Post_NoParent{NoParent: true}}
+	if err = b.apply(ctx, b.move(askedPointer, asked, this), &boardpb.TxnOp{Op: &boardpb.TxnOp_Post{Post: question}}); errors.Is(err, errTipMoved) {
+		return nil
+	}
+	return err
+}

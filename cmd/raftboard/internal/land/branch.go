@@ -1,0 +1,211 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
+)
+
+// Options say where and how a worker lands its items.
+type Options struct {
+	Name         string // of the branch
+	Setup, Check string // lines of shell
+	TimeLimit    time.Duration
+	Board        *client.Board
+	Worker       string // the author of commits, if Git knows none
+	Guard        *job.Guard
+	Mask         job.Mask
+	Warn         func(string)
+	ResumeHint   string          // the command that resumes landing
+	Draining     <-chan struct{} // once closed, attempts no longer wait for the remote or for a person
+}
+
+// Branch is one process's access to a branch and its tip. It is safe for concurrent use.
+type Branch struct {
+	Options
+	clone *clone
+	trees string   // the directory of work trees
+	home  string   // this process's records, inside .git
+	alive *os.File // locked for as long as this process lives
+
+	looking  chan struct{} // its holder may use latest and followed
+	latest   sighting
+	followed tip
+	conflict atomic.Pointer[mergeConflict]
+	onBranch atomic.Value // the last tip's commit that the branch was seen to contain
+	prepared atomic.Bool  // a work tree has been made and set up
+	sweepNow chan struct{}
+	refused  map[string]bool // saved work that a hook would not let through; only the sweep uses it
+
+	mu     sync.Mutex
+	warned map[string]time.Time
+}
+
+// Open finds the repository around the working directory. The caller must close the Branch.
+func Open(ctx context.Context, opts Options) (*Branch, error) {
+	c, err := openClone(ctx, opts.Guard, opts.Name, cmp.Or(opts.Worker, "raftboard"))
+	if err != nil {
+		return nil, err
+	}
+	b := &Branch{Options: opts, clone: c, looking: make(chan struct{}, 1), sweepNow: make(chan struct{}, 1),
+		refused: map[string]bool{}, warned: map[string]time.Time{}, home: filepath.Join(c.shared, "raftboard", randomName())}
+	if b.trees, err = treesDirectory(); err != nil {
+		return nil, exitcode.Usagef("set RAFTBOARD_TREES to a directory that you may write to", "there is no place for work trees: %v", err)
+	}
+	// The directory gets its name once it is locked, or another worker could take it for a dead one's.
+	hidden := filepath.Join(filepath.Dir(b.home), "."+filepath.Base(b.home))
+	if err = os.MkdirAll(hidden, 0o777); err == nil {
+		b.alive, err = lockHome(hidden)
+	}
+	if err == nil {
+		err = os.Rename(hidden, b.home)
+	}
+	return b, err
+}
+
+// treesDirectory is outside the checkout, where tools would find the user's files above them, and outside .git, which agents may not edit.
+func treesDirectory() (string, error) {
+	dir := os.Getenv("RAFTBOARD_TREES")
+	if dir == "" {
+		cache, err := os.UserCacheDir()
+		if err != nil {
+			return "", err
+		}
+		dir = filepath.Join(cache, "raftboard", "trees")
+	}
+	dir, err := filepath.Abs(dir)
+	return dir, cmp.Or(err, os.MkdirAll(dir, 0o700))
+}
+
+func lockHome(dir string) (*os.File, error) {
+	f, err := os.OpenFile(filepath.Join(dir, "alive"), os.O_RDWR|os.O_CREATE, 0o666)
+	if err != nil {
+		return nil, err
+	}
+	if err := platform.Lock(f); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func randomName() string { return strings.ToLower(rand.Text()[:10]) }
+
+// Close removes what this process kept in the repository.
+func (b *Branch) Close() {
+	b.warn(context.Background(), b.clearHome(context.Background(), b.home))
+	_ = b.alive.Close()
+}
+
+func (b *Branch) refs() string { return refPrefix(b.Board.Incarnation(), b.Name) }
+func (b *Branch) head() string { return "refs/heads/" + b.Name }
+
+// warn tells the worker's user of a problem, at most once a minute. If landing has stopped, it also asks a person.
+func (b *Branch) warn(ctx context.Context, problem error) {
+	if problem == nil || ctx.Err() != nil {
+		return
+	}
+	text := b.Mask(problem.Error())
+	b.mu.Lock()
+	for old, at := range b.warned {
+		if time.Since(at) > time.Minute {
+			delete(b.warned, old)
+		}
+	}
+	_, repeated := b.warned[text]
+	if !repeated {
+		b.warned[text] = time.Now()
+	}
+	b.mu.Unlock()
+	if stop, is := errors.AsType[*StoppedError](problem); is {
+		if err := b.ask(ctx, stop); err != nil {
+			b.warn(ctx, fmt.Errorf("the board did not take the question to a person: %w", err))
+		}
+	}
+	if !repeated {
+		b.Warn("warning: " + text)
+	}
+}
+
+// pause is the wait after n failures in a row.
+func pause(n int, longest time.Duration) time.Duration {
+	return min(500*time.Millisecond<<min(max(n, 0), 10), longest)
+}
+
+const (
+	longestPause = 8 * time.Second
+	watchEvery   = 2 * time.Second
+	sweepEvery   = 5 * time.Minute
+)
+
+// Watch does what dead workers have left undone, until ctx ends.
+func (b *Branch) Watch(ctx context.Context) {
+	before, swept := "", time.Now()
+	for concurrent.Sleep(ctx, watchEvery) == nil {
+		t, err := b.readTip(ctx)
+		if err != nil { // the worker warns of an outage
+			continue
+		}
+		if t.Commit == before && t.Commit != b.onBranch.Load() { // its own worker has had time to push it
+			if _, err = b.catchUp(ctx); err != nil {
+				b.warn(ctx, err)
+				_ = concurrent.Sleep(ctx, longestPause-watchEvery)
+			}
+		}
+		before = t.Commit
+		select {
+		case <-b.sweepNow:
+		default:
+			if time.Since(swept) < sweepEvery {
+				continue
+			}
+		}
+		b.sweep(ctx)
+		swept = time.Now()
+	}
+}
+
+// Finish brings the branch to the tip and sweeps up. Until the worker drains, it waits for a remote that is down.
+func (b *Branch) Finish(ctx context.Context) error {
+	for n := 0; ; n++ {
+		_, err := b.catchUp(ctx)
+		if err == nil {
+			b.sweep(ctx)
+			return nil
+		}
+		if stop, is := errors.AsType[*StoppedError](err); is {
+			b.warn(ctx, b.ask(ctx, stop))
+			return err
+		}
+		if isFinal(err) {
+			return err
+		}
+		if b.warn(ctx, err); !b.wait(ctx, n) {
+			return context.Canceled
+		}
+	}
+}
+
+// wait pauses after the n-th failure, and tells whether to try again.
+func (b *Branch) wait(ctx context.Context, n int) bool {
+	select {
+	case <-time.After(pause(n, longestPause)):
+		return true
+	case <-b.Draining:
+	case <-ctx.Done():
+	}
+	return false
+}

@@ -1,0 +1,115 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
+)
+
+// clone is the repository in which the worker was started. Its git runs at the top of the user's checkout.
+type clone struct {
+	git
+	shared   string   // the .git directory that all work trees share
+	subdir   string   // where the worker was started, from the top
+	remote   string   // "" if there is none
+	identity []string // variables that name an author, if Git's configuration does not
+	hooks    string
+	signs    bool
+	sparse   bool
+}
+
+func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*clone, error) {
+	if runtime.GOOS == "windows" {
+		return nil, exitcode.Usagef("run it in WSL", "landing on a Git branch needs Linux or macOS")
+	}
+	c := &clone{git: git{guard: guard, settings: []string{"core.fsmonitor=false", "submodule.recurse=false", "maintenance.auto=false", "log.showSignature=false"}}}
+	c.env = c.environment(os.Environ())
+	version, err := c.run(ctx, "version")
+	var major, minor int
+	if _, _ = fmt.Sscanf(version, "git version %d.%d", &major, &minor); major*1000+minor < 2031 {
+		return nil, exitcode.Usagef("install Git 2.31 or newer", "this machine's Git will not do: %s", cmp.Or(version, fmt.Sprint(err)))
+	}
+	out, err := c.run(ctx, "rev-parse", "--path-format=absolute", "--show-toplevel", "--git-common-dir", "--git-path", "hooks", "--show-prefix")
+	places := strings.Split(out, "\n")
+	if err != nil || len(places) != 4 {
+		return nil, exitcode.Usagef("run it inside a clone of your repository", "this directory is not in a Git work tree: %v", err)
+	}
+	c.dir, c.shared, c.hooks, c.subdir = places[0], places[1], places[2], places[3]
+	if len(branch) > maxBranchBytes || strings.HasPrefix(branch, "refs/") || c.value(ctx, "check-ref-format", "--branch", branch) != branch || branch == "" {
+		return nil, exitcode.Usagef("use a name such as agents/json-flag", "%q is not a valid name for a branch", branch)
+	}
+	for _, role := range []string{"AUTHOR", "COMMITTER"} {
+		if c.do(ctx, "var", "GIT_"+role+"_IDENT") != nil {
+			c.identity = append(c.identity, "GIT_"+role+"_NAME="+cmp.Or(c.value(ctx, "config", "user.name"), worker),
+				"GIT_"+role+"_EMAIL="+cmp.Or(c.value(ctx, "config", "user.email"), worker+"@raftboard.invalid"))
+		}
+	}
+	c.env = append(c.env, c.identity...)
+	c.signs = c.value(ctx, "config", "--bool", "commit.gpgSign") == "true"
+	c.sparse = c.value(ctx, "config", "--bool", "core.sparseCheckout") == "true"
+	return c, c.chooseRemote(ctx, branch)
+}
+
+// maxBranchBytes leaves room in the names of the branch's pointers.
+const maxBranchBytes = 200
+
+// environment keeps Git in a work tree from prompting, and from reaching into the user's checkout.
+func (c *clone) environment(env []string) []string {
+	env = slices.DeleteFunc(slices.Clone(env), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains([]string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_PREFIX", "PWD", "OLDPWD"}, name)
+	})
+	return slices.Concat([]string{"SSH_ASKPASS_REQUIRE=never"}, env, c.identity, []string{"GIT_TERMINAL_PROMPT=0", "GCM_INTERACTIVE=never", "GIT_EDITOR=:"})
+}
+
+// chooseRemote takes the one that "git push" would.
+func (c *clone) chooseRemote(ctx context.Context, branch string) error {
+	out, err := c.run(ctx, "remote")
+	remotes := strings.Fields(out)
+	if err != nil || len(remotes) == 0 {
+		return err
+	}
+	for _, setting := range []string{"branch." + branch + ".pushRemote", "remote.pushDefault", "branch." + branch + ".remote"} {
+		if name := c.value(ctx, "config", setting); slices.Contains(remotes, name) {
+			c.remote = cmp.Or(c.remote, name)
+		}
+	}
+	switch {
+	case c.remote != "":
+	case len(remotes) == 1:
+		c.remote = remotes[0]
+	case slices.Contains(remotes, "origin"):
+		c.remote = "origin"
+	default:
+		return exitcode.Usagef("choose one: git config remote.pushDefault "+remotes[0], "this clone has several remotes, and none is named origin")
+	}
+	if url := c.value(ctx, "remote", "get-url", "--push", c.remote); url != "" && !strings.ContainsAny(url, ":~") && !filepath.IsAbs(url) {
+		c.git = c.with("url." + filepath.Join(c.dir, url) + ".insteadOf=" + url) // from a work tree, it would lead elsewhere
+	}
+	return nil
+}
+
+// commitTree makes a commit without a work tree or hooks.
+func (c *clone) commitTree(ctx context.Context, tree, parent, message string) (string, error) {
+	args := []string{"commit-tree", tree}
+	if parent != "" {
+		args = append(args, "-p", parent)
+	}
+	if c.signs {
+		args = append(args, "-S")
+	}
+	return c.reading(message).run(ctx, args...)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

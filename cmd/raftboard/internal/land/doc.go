@@ -1,0 +1,8 @@
+// Package land puts the files that a worker's commands change on a Git branch, so that done means merged.
+//
+// Git cannot check a lease. So the board holds the branch's tip, and one transaction completes an item and moves
+// that tip. Only this step decides. Everything before it can be thrown away, and any worker can do what follows it.
+//
+// attempt.go and line.go take an item from its claim to the branch. follow.go keeps the branch at the tip, and
+// save.go and sweep.go look after the work that did not land.
+package land

@@ -1,0 +1,239 @@
+package land
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"raftboard/internal/concurrent"
+)
+
+// view is the board's tip, and the remote as it was a moment later.
+type view struct {
+	tip      tip
+	head     string            // of the branch; "" if the remote has none
+	refs     map[string]string // the start and landing refs, without their prefix
+	holdsTip bool
+}
+
+// base is what new work builds on. Beyond the tip it has what people have pushed.
+func (v view) base() string {
+	if v.holdsTip {
+		return v.head
+	}
+	return v.tip.Commit
+}
+
+// sighting is the outcome of a look.
+type sighting struct {
+	began time.Time
+	view  view
+	err   error
+}
+
+// look returns a view that is newer than the call, or why landing cannot go on. Slots that ask at once share a fetch.
+func (b *Branch) look(ctx context.Context) (view, error) {
+	asked := time.Now()
+	select {
+	case b.looking <- struct{}{}:
+		defer func() { <-b.looking }()
+	case <-ctx.Done():
+		return view{}, context.Cause(ctx)
+	}
+	if b.latest.began.After(asked) {
+		return b.latest.view, b.latest.err
+	}
+	seen := sighting{began: time.Now()}
+	seen.view, seen.err = b.lookOnce(ctx)
+	// A remote does not list its refs at one instant, and a shallow clone may not see how two commits are related.
+	if isStop(seen.err) && exists(filepath.Join(b.clone.shared, "shallow")) {
+		if seen.view, seen.err = b.lookOnce(ctx, "--deepen=256"); isStop(seen.err) {
+			seen.view, seen.err = b.lookOnce(ctx, "--depth=2147483647") // as --unshallow, but no error if it is complete by now
+		}
+	} else if isStop(seen.err) {
+		seen.view, seen.err = b.lookOnce(ctx)
+	}
+	if ctx.Err() == nil {
+		b.latest = seen
+	}
+	return seen.view, seen.err
+}
+
+func isStop(err error) bool {
+	_, is := errors.AsType[*StoppedError](err)
+	return is
+}
+
+func (b *Branch) lookOnce(ctx context.Context, fetchOptions ...string) (v view, err error) {
+	t, err := b.readTip(ctx)
+	if err != nil {
+		return v, err
+	}
+	if v, err = b.fetchView(ctx, fetchOptions...); err != nil {
+		return v, err
+	}
+	if v.tip = t; v.head != "" && t.Commit != "" {
+		if v.holdsTip, err = b.clone.contains(ctx, v.head, t.Commit); err != nil {
+			return v, err
+		}
+	}
+	if err := b.judge(ctx, v); err != nil {
+		return v, err
+	}
+	if b.followed = t; v.holdsTip {
+		b.onBranch.Store(t.Commit)
+	}
+	return v, nil
+}
+
+// mirror is where a process keeps its copies of the remote's refs. Processes that shared them would race for their locks.
+func mirror(home string) string { return "refs/raftboard-seen/" + filepath.Base(home) + "/" }
+
+// fetchView returns a view without a tip.
+func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err error) {
+	here := mirror(b.home)
+	for _, kind := range []string{startRefs, landingRefs} {
+		options = append(options, "+"+b.refs()+kind+"*:"+here+kind+"*")
+	}
+	// With a star, a branch that does not exist is no error.
+	if err := b.clone.fetch(ctx, append(options, "+"+b.head()+"*:"+here+"head*")...); err != nil {
+		return v, fmt.Errorf("cannot fetch from %s: %w", b.clone.remoteName(), err)
+	}
+	v.refs, err = b.clone.localRefs(ctx, here)
+	v.head = v.refs["head"]
+	return v, err
+}
+
+const otherRepository = "its tip on the board belongs to another repository"
+
+// judge returns a *StoppedError unless workers may follow the tip.
+func (b *Branch) judge(ctx context.Context, v view) error {
+	t := v.tip
+	switch c := b.conflict.Load(); {
+	case t.Commit == "":
+		return b.stop(v, "the board has no valid tip for it")
+	case t.Incarnation != b.Board.Incarnation():
+		return b.stop(v, "the board was restored or forked, so its items may not match the branch")
+	case v.refs[startRefs+t.Start] == "":
+		return b.stop(v, otherRepository)
+	case v.head == "":
+		return b.stop(v, "the branch was deleted")
+	case c != nil && c.tip == t.Commit && c.head == v.head:
+		return c.stop
+	}
+	if b.followed.Start == t.Start {
+		if err := b.require(ctx, v, t.Commit, b.followed.Commit, "the tip on the board does not descend from the last one"); err != nil {
+			return err
+		}
+	}
+	if v.holdsTip {
+		return nil
+	}
+	// Workers will push this commit, so whoever named it must have been able to push it too.
+	kind, id := parseAttemptRef(t.Ref)
+	if kind != landingRefs || v.refs[strings.TrimPrefix(t.Ref, b.refs())] != t.Commit {
+		return b.stop(v, fmt.Sprintf("the branch does not contain the tip %s: the branch was rewritten, or no worker made that tip", short(t.Commit)))
+	}
+	item, err := b.readItem(ctx, id.Key)
+	if err != nil {
+		return err
+	}
+	if id.holds(item.Lease) || id.ending(item.Lease) != 0 && !id.completed(item.Lease) {
+		return b.stop(v, "the tip on the board is the work of an attempt that did not complete "+id.Key)
+	}
+	return b.require(ctx, v, v.head, t.Commit+"^", "the branch was rewritten")
+}
+
+// require stops landing unless a history contains a commit.
+func (b *Branch) require(ctx context.Context, v view, history, commit, otherwise string) error {
+	if found, err := b.clone.contains(ctx, history, commit); found || err != nil {
+		return err
+	}
+	return b.stop(v, otherwise)
+}
+
+func (b *Branch) stop(v view, cause string) *StoppedError {
+	next := "To go on from the branch as it is, run this in a clone: "
+	if v.head == "" {
+		next = "To begin the branch again at a clone's HEAD, run this there: "
+	}
+	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next + b.ResumeHint, at: v.tip}
+}
+
+// catchUp returns a view in which the branch contains the tip.
+func (b *Branch) catchUp(ctx context.Context) (view, error) {
+	var refused error
+	for n := 0; ; n++ {
+		v, err := b.look(ctx)
+		if err != nil || v.holdsTip {
+			return v, err
+		}
+		if n >= 3 && refused != nil { // until then, it may have lost a race with another worker or a person
+			return v, fmt.Errorf("cannot move %s to its tip: %w", b.Name, refused)
+		}
+		behind, err := b.clone.contains(ctx, v.tip.Commit, v.head)
+		commit := v.tip.Commit
+		if err == nil && !behind {
+			commit, err = b.merge(ctx, v)
+		}
+		if err != nil {
+			return v, err
+		}
+		refused = b.publish(ctx, commit, v.tip)
+	}
+}
+
+// publish fast-forwards the branch to a commit that contains the tip. The landing ref goes in the same step, so a
+// person who takes the commit off the branch again is not overruled.
+func (b *Branch) publish(ctx context.Context, commit string, t tip) error {
+	err := b.clone.moveRefs(ctx, "--atomic", commit+":"+b.head(), ":"+t.Ref)
+	if statusOf(err) > 0 { // not every server takes atomic pushes, or deletions
+		if err = b.clone.moveRefs(ctx, commit+":"+b.head()); err == nil {
+			concurrent.Notify(b.sweepNow)
+		}
+	}
+	if err == nil {
+		b.onBranch.Store(t.Commit)
+	}
+	return err
+}
+
+// mergeConflict saves trying the same merge again.
+type mergeConflict struct {
+	tip, head string
+	stop      *StoppedError
+}
+
+// merge joins the tip with what a person pushed while that tip was on its way to the branch.
+func (b *Branch) merge(ctx context.Context, v view) (string, error) {
+	t := b.newTree(attemptID{}, v.head, b.clone.env)
+	defer func() { b.warn(ctx, t.remove()) }()
+	if err := t.checkOut(ctx); err != nil {
+		return "", err
+	}
+	err := t.git.mechanical().do(ctx, "merge", "--no-ff", "--no-verify-signatures", "-m", "Merge landed work into "+b.Name, v.tip.Commit)
+	conflicts, err := t.conflictsAfter(ctx, err)
+	if err != nil {
+		return "", err
+	}
+	if len(conflicts) == 0 {
+		return t.git.run(ctx, "rev-parse", "HEAD")
+	}
+	stop := b.stop(v, "somebody has pushed a change that conflicts with a done item in "+someOf(conflicts))
+	stop.NextStep = fmt.Sprintf("On that branch, run git pull --no-rebase %s %s, resolve the conflict and push. Landing then goes on", b.clone.target(), v.tip.Ref)
+	b.conflict.Store(&mergeConflict{v.tip.Commit, v.head, stop})
+	return "", stop
+}
+
+// someOf names the first few files.
+func someOf(files []string) string {
+	const named = 8
+	text := strings.ToValidUTF8(strings.Join(files[:min(len(files), named)], ", "), "?")
+	if len(files) > named {
+		text += fmt.Sprintf(" and %d more", len(files)-named)
+	}
+	return text
+}

@@ -1,0 +1,67 @@
+package land
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"raftboard/fsm/state"
+)
+
+// The kinds of refs below a branch's prefix. A worker that only writes the board cannot make any of them.
+const (
+	startRefs   = "start/" // RANDOM: landing was started or resumed in this repository
+	landingRefs = "land/"  // KEY@GENERATION/COMMIT: a commit that may become the tip
+	workRefs    = "work/"  // KEY@GENERATION: work that did not land
+)
+
+// refPrefix differs for each board and branch, so that a fork never removes the refs of its original.
+func refPrefix(incarnation, branch string) string {
+	return "refs/raftboard/" + shortHash(incarnation, branch) + "/"
+}
+
+func shortHash(parts ...string) string {
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
+}
+
+// attemptID names an attempt for good, because a generation never returns.
+type attemptID struct {
+	Key        string `json:"key"`
+	Generation uint64 `json:"generation"`
+}
+
+// inRef writes a dot as a comma, since Git forbids dots in many places, and marks capitals for file systems that ignore case.
+func (id attemptID) inRef() string {
+	var name strings.Builder
+	for _, c := range strings.ReplaceAll(id.Key, ".", ",") {
+		if unicode.IsUpper(c) {
+			name.WriteByte('+')
+		}
+		name.WriteRune(c)
+	}
+	return fmt.Sprintf("%s@%d", &name, id.Generation)
+}
+
+// constant: the forms of what the board says about Git. No other text of it reaches a command line.
+var (
+	commitForm     = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+	attemptRefForm = regexp.MustCompile(`^refs/raftboard/[0-9a-f]{12}/(land/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
+)
+
+// parseAttemptRef returns the kind "" unless the ref is that of a landing or of saved work.
+func parseAttemptRef(ref string) (kind string, id attemptID) {
+	parts := attemptRefForm.FindStringSubmatch(ref)
+	if parts == nil {
+		return "", id
+	}
+	id.Key = strings.NewReplacer(",", ".", "+", "").Replace(parts[2])
+	if id.Generation, _ = strconv.ParseUint(parts[3], 10, 64); state.CheckKey(id.Key) != "" {
+		return "", attemptID{}
+	}
+	return parts[1], id
+}
+
+func short(commit string) string { return commit[:min(12, len(commit))] }

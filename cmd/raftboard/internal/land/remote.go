@@ -1,0 +1,75 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A transfer that prints no progress for so long has hung. A pre-push hook may run tests in silence.
+const transferSilence, hookSilence = time.Minute, 15 * time.Minute
+
+// target is what to fetch from and push to. A clone without a remote serves as its own.
+func (c *clone) target() string { return cmp.Or(c.remote, c.shared) }
+
+func (c *clone) remoteName() string { return cmp.Or(c.remote, "this repository") }
+
+// fetch takes options and refspecs, and writes no other refs than these name.
+func (c *clone) fetch(ctx context.Context, args ...string) error {
+	g := c.with("fetch.pruneTags=false")
+	g.silence = transferSilence
+	return g.do(ctx, append([]string{"fetch", "--progress", "--prune", "--no-tags", "--no-recurse-submodules", "--no-write-fetch-head", "--refmap=", c.target()}, args...)...)
+}
+
+// remoteRefs is localRefs for the remote.
+func (c *clone) remoteRefs(ctx context.Context, prefix string) (map[string]string, error) {
+	g := c.git
+	g.silence = transferSilence
+	out, err := g.run(ctx, "ls-remote", c.target(), prefix+"*")
+	return parseRefs(out, prefix), err
+}
+
+// pushFrom pushes, and runs the pre-push hook where g is. Git LFS uploads its files in that hook. Nothing is ever forced.
+func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected map[string]string, err error) {
+	if g.silence = transferSilence; c.hasPushHook() && !slices.Contains(args, "--no-verify") {
+		g.silence = hookSilence
+	}
+	if c.remote == "" { // another setting would let a push change the user's checkout
+		args = append(args, "--no-verify", "--receive-pack=git -c receive.denyCurrentBranch=refuse receive-pack")
+	}
+	out, err := g.run(ctx, append([]string{"push", "--porcelain", "--progress", "--no-follow-tags", "--no-recurse-submodules", c.target()}, args...)...)
+	failed, is := errors.AsType[*gitError](err)
+	if !is {
+		return nil, err
+	}
+	rejected = map[string]string{}
+	for line := range strings.Lines(out) {
+		switch fields := strings.Split(strings.TrimSpace(line), "\t"); {
+		case len(fields) == 3 && fields[0] == "!":
+			_, ref, _ := strings.Cut(fields[1], ":")
+			if rejected[ref] = fields[2]; len(rejected) == 1 {
+				failed.said += " | " + fields[2]
+			}
+		case len(fields) == 1 && fields[0] != "Done" && !strings.HasPrefix(line, "To "): // the hook's output
+			failed.said += " | " + fields[0]
+		}
+	}
+	return rejected, err
+}
+
+func (c *clone) hasPushHook() bool { return exists(filepath.Join(c.hooks, "pre-push")) }
+
+// moveRefs is a push that brings no new work. It skips the pre-push hook, which has seen that work, and which
+// would run in the user's checkout.
+func (c *clone) moveRefs(ctx context.Context, args ...string) error {
+	for some := range slices.Chunk(args, 200) {
+		if _, err := c.pushFrom(ctx, c.git, append(some, "--no-verify")...); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/internal/landnote"
+	"raftboard/internal/planted"
+)
+
+// A note names so many files, in so many bytes of JSON.
+const maxFiles, maxFileBytes = 100, 8 << 10
+
+// describe puts the files that a commit changes into a note.
+func (b *Branch) describe(ctx context.Context, note *landnote.Note, commit string) error {
+	changes, err := b.clone.changes(ctx, "diff-tree", commit+"^", commit)
+	note.Files, note.FilesChanged = nil, uint32(len(changes))
+	size := 0
+	for _, c := range changes[:min(len(changes), maxFiles)] {
+		if size += len(asJSON(c.path)); size <= maxFileBytes {
+			note.Files = append(note.Files, c.path)
+		}
+	}
+	return err
+}
+
+// save puts the work into the tree's ref in this clone, unless there is none. After an error, the tree must stay.
+func (t *tree) save(ctx context.Context) (err error) {
+	if t.Commit == "" && t.InUse && exists(t.Dir) {
+		if t.Commit, err = t.commitLeftovers(ctx); err == nil {
+			err = t.writeRecord() // a second try must not make another commit
+		}
+	}
+	if err == nil && t.Commit != "" {
+		err = t.clone.do(ctx, "update-ref", t.Ref, t.Commit)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot save the work on %s, so it stays in %s: %w", t.Attempt.Key, t.Dir, err)
+	}
+	return nil
+}
+
+func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
+	if err := t.reclaim(); err != nil {
+		return "", err
+	}
+	base := cmp.Or(t.git.value(ctx, "merge-base", "HEAD", t.Start), t.Start)
+	work, err := t.stage(ctx, base)
+	if err != nil || len(work) == 0 {
+		return "", err
+	}
+	return t.commitIndex(ctx, base, fmt.Sprintf("chore: save unfinished work on %s\n", t.Attempt.Key))
+}
+
+// saveOwn is for an attempt that ends without landing. The board hears of it first, so that the next attempt finds the work.
+func (a *attempt) saveOwn(ctx context.Context) error {
+	t, note := a.tree, a.note
+	if !t.InUse && t.Commit == "" {
+		return nil
+	}
+	planted.Point("land.saving")
+	if !t.InUse { // the work is that of an earlier attempt, and needs no second ref
+		t.Ref = note.From.Ref
+	}
+	if err := t.save(ctx); err != nil {
+		return err
+	}
+	if note.Next == nil || note.Next.FinishedFor == "" {
+		note.Stage, note.Problem = landnote.Saved, ""
+	}
+	a.share(ctx, t, &note)
+	// A completion that is still on its way must keep its own note.
+	item, err := a.readItem(ctx, a.id.Key)
+	if err == nil && item.Lease != nil && !a.id.completed(item.Lease) && (!a.inDoubt || !a.id.holds(item.Lease)) {
+		err = a.storeNote(ctx, a.id, note)
+	}
+	if err != nil && t.Commit != "" {
+		a.warn(ctx, fmt.Errorf("the board has not heard that the work on %s is saved in %s: %w", a.id.Key, t.Ref, err))
+	}
+	return nil
+}
+
+// share pushes a tree's saved work, and describes it in a note.
+func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
+	if t.Commit == "" {
+		note.Stage, note.Ref, note.Next = landnote.Unchanged, "", nil
+		return
+	}
+	if note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""; note.Next != nil {
+		note.Next.Commit, note.Next.Ref = t.Commit, t.Ref
+	}
+	b.warn(ctx, b.describe(ctx, note, t.Commit))
+	if b.clone.hasPushHook() {
+		_ = t.reset(ctx, t.Commit) // the hook says so if it cannot work with the files
+	}
+	_, err := b.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
+	if err != nil {
+		b.warn(ctx, fmt.Errorf("the work on %s is saved only in this clone, as %s: %w", t.Attempt.Key, t.Ref, err))
+	}
+	if err != nil || b.clone.remote == "" {
+		note.OnlyOn = client.ThisProcess().Host
+	}
+}
+
+// rescue saves and removes the tree of a worker that has died. If that worker served another branch or board, the work
+// stays in the clone until one of those sweeps.
+func (b *Branch) rescue(ctx context.Context, t *tree) error {
+	if err := t.save(ctx); err != nil {
+		return err
+	}
+	if t.InUse && strings.HasPrefix(t.Ref, b.refs()) {
+		item, err := b.readItem(ctx, t.Attempt.Key)
+		if err != nil {
+			return err
+		}
+		if item.Lease != nil && !t.Attempt.completed(item.Lease) {
+			note := landnote.Note{Branch: b.Name, Stage: landnote.Saved, From: t.Attempt.noteIn(item.Review).From}
+			if b.share(ctx, t, &note); !t.Attempt.holds(item.Lease) {
+				_ = b.storeNote(ctx, t.Attempt, note) // it is refused under another name, but the first note has the ref too
+			}
+		}
+	}
+	return t.remove()
+}

@@ -1,0 +1,132 @@
+package land
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// change is one path of a diff. Each side is a mode and an object.
+type change struct{ path, before, after string }
+
+func (c change) submoduleCommit() (string, bool) { return strings.CutPrefix(c.after, "160000 ") }
+
+// changes runs diff-index or diff-tree.
+func (g git) changes(ctx context.Context, command string, args ...string) (list []change, err error) {
+	fields, err := g.paths(ctx, slices.Concat([]string{command, "-r", "-z", "--raw", "--no-renames", "--ignore-submodules=none"}, args, []string{"--"})...)
+	for pair := range slices.Chunk(fields, 2) {
+		if f := strings.Fields(strings.TrimPrefix(pair[0], ":")); len(f) == 5 && len(pair) == 2 {
+			list = append(list, change{pair[1], f[0] + " " + f[2], f[1] + " " + f[3]})
+		}
+	}
+	return list, err
+}
+
+// noteSetup records what the setup has written, which is no part of the work.
+func (t *tree) noteSetup(ctx context.Context) (err error) {
+	if err = t.git.do(ctx, "add", "--all"); err != nil {
+		return err
+	}
+	if t.SetUp, err = t.git.run(ctx, "write-tree"); err != nil {
+		return err
+	}
+	return t.git.do(ctx, "reset", "--quiet")
+}
+
+// writtenBySetup maps paths to what the setup left there.
+func (t *tree) writtenBySetup(ctx context.Context) (map[string]string, error) {
+	if t.SetUp == "" {
+		return nil, nil
+	}
+	list, err := t.git.changes(ctx, "diff-tree", t.Start, t.SetUp)
+	written := map[string]string{}
+	for _, c := range list {
+		written[c.path] = c.after
+	}
+	return written, err
+}
+
+// reclaim undoes what a stopped or careless command has done to Git's own files.
+func (t *tree) reclaim() error {
+	for _, name := range []string{"index.lock", "HEAD.lock", "MERGE_HEAD", "CHERRY_PICK_HEAD", "REVERT_HEAD"} {
+		_ = os.Remove(t.own(name)) // it is seldom there
+	}
+	link := filepath.Join(t.Dir, ".git")
+	if err := os.RemoveAll(link); err != nil {
+		return err
+	}
+	return os.WriteFile(link, []byte("gitdir: "+t.own("")+"\n"), 0o666)
+}
+
+// stage puts the work into the index, and lists how that differs from base.
+func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
+	bySetup, err := t.writtenBySetup(ctx)
+	for nested := true; nested && err == nil; {
+		var added []string
+		added, err = t.git.paths(ctx, "ls-files", "-z", "--others", "--exclude-standard")
+		nested = false
+		for _, name := range added { // generators run "git init", and Git would then store a link in place of their files
+			dir, isRepository := strings.CutSuffix(name, "/")
+			if own := filepath.Join(t.Dir, dir, ".git"); isRepository && bySetup[dir] == "" && err == nil && exists(own) {
+				nested, err = true, os.RemoveAll(own)
+			}
+		}
+	}
+	if err == nil {
+		err = t.git.do(ctx, "add", "--all")
+	}
+	if err != nil {
+		return nil, err
+	}
+	work, _, err := t.unstageForeign(ctx, base)
+	return work, err
+}
+
+// unstageForeign takes the hosts' settings and the setup's files out of the index.
+func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, found bool, err error) {
+	bySetup, err := t.writtenBySetup(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	all, err := t.git.changes(ctx, "diff-index", "--cached", base)
+	var entries strings.Builder
+	for _, c := range all {
+		if slices.Contains(t.Settings, c.path) || bySetup[c.path] == c.after {
+			fmt.Fprintf(&entries, "%s\t%s\x00", c.before, c.path)
+		} else {
+			work = append(work, c)
+		}
+	}
+	if found = entries.Len() > 0; found && err == nil {
+		err = t.git.reading(entries.String()).do(ctx, "update-index", "-z", "--index-info")
+	}
+	return work, found, err
+}
+
+// commitIndex runs no hooks.
+func (t *tree) commitIndex(ctx context.Context, parent, message string) (string, error) {
+	content, err := t.git.run(ctx, "write-tree")
+	if err != nil {
+		return "", err
+	}
+	return t.clone.commitTree(ctx, content, parent, message)
+}
+
+// applyEarlier puts an earlier attempt's work into the files, with markers where it conflicts.
+func (t *tree) applyEarlier(ctx context.Context, commit string) ([]string, error) {
+	if err := t.git.do(ctx, "add", "--all"); err != nil { // Git does not merge into unstaged files of the setup
+		return nil, err
+	}
+	conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", commit))
+	if err == nil {
+		err = t.updateSubmodules(ctx)
+	}
+	if err == nil {
+		_ = os.Remove(t.own("MERGE_MSG")) // it has the trailers of that attempt
+		_, err = t.stage(ctx, t.Start)
+	}
+	return conflicts, err
+}

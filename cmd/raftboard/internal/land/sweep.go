@@ -1,0 +1,156 @@
+package land
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
+	wirepb "raftboard/transport/pb"
+)
+
+// sweep saves what dead workers have left in this clone, and removes the refs that nobody needs.
+func (b *Branch) sweep(ctx context.Context) {
+	homes, err := os.ReadDir(filepath.Dir(b.home))
+	b.warn(ctx, err)
+	for _, entry := range homes {
+		home := filepath.Join(filepath.Dir(b.home), entry.Name())
+		if strings.HasPrefix(entry.Name(), ".") || home == b.home {
+			continue
+		}
+		if lock, err := lockHome(home); err == nil {
+			b.warn(ctx, errors.Join(b.clearHome(ctx, home), lock.Close()))
+		}
+	}
+	b.warn(ctx, b.sweepRefs(ctx))
+}
+
+// clearHome removes the trees, refs and records of a process that has ended.
+func (b *Branch) clearHome(ctx context.Context, home string) error {
+	entries, err := os.ReadDir(home)
+	for _, entry := range entries {
+		if record := filepath.Join(home, entry.Name()); strings.HasSuffix(record, ".json") {
+			err = errors.Join(err, b.rescueRecord(ctx, record))
+		}
+	}
+	if err = errors.Join(err, b.clone.deleteRefs(ctx, mirror(home))); err != nil {
+		return err
+	}
+	return os.RemoveAll(home)
+}
+
+func (b *Branch) rescueRecord(ctx context.Context, record string) error {
+	t := new(tree)
+	text, err := os.ReadFile(record)
+	if err == nil {
+		err = json.Unmarshal(text, t)
+	}
+	if err != nil {
+		return fmt.Errorf("%s is damaged, so look at its work tree and delete both: %w", record, err)
+	}
+	t.attach(b.clone, record, b.clone.env)
+	return b.rescue(ctx, t)
+}
+
+// sweepRefs reads the refs, then their items, and then the tip. An attempt that had ended by then cannot move the tip any
+// more, so its landing ref is not needed once the branch contains that tip.
+func (b *Branch) sweepRefs(ctx context.Context) error {
+	remote, err := b.clone.remoteRefs(ctx, b.refs())
+	if err != nil {
+		return err
+	}
+	local, err := b.clone.localRefs(ctx, b.refs())
+	if err != nil {
+		return err
+	}
+	all := maps.Clone(local)
+	maps.Copy(all, remote)
+	names := slices.Sorted(maps.Keys(all))
+	items := make([]*wirepb.ReviewAnswer, len(names))
+	err = concurrent.Each(len(names), 16, func(i int) (err error) {
+		if kind, id := parseAttemptRef(b.refs() + names[i]); kind != "" {
+			items[i], err = b.readItem(ctx, id.Key)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	v, err := b.catchUp(ctx)
+	if err != nil {
+		return err
+	}
+	var copies, deletions []string
+	var forgotten strings.Builder
+	for i, name := range names {
+		ref, commit, item := b.refs()+name, all[name], items[i]
+		kind, id := parseAttemptRef(ref)
+		switch saved := workRefs + id.inRef(); {
+		case kind == "" || id.holds(item.Lease) || kind == landingRefs && v.refs[name] == "":
+			continue
+		case isPurged(id, item):
+		case id.completed(item.Lease):
+			if landed := id.noteIn(item.Review).Commit; commitForm.MatchString(landed) {
+				if onBranch, _ := b.clone.contains(ctx, v.head, landed); !onBranch { // a person has resumed without it
+					continue
+				}
+			}
+		case kind == workRefs:
+			if remote[name] == "" {
+				b.pushLate(ctx, id, ref, item)
+			}
+			continue
+		case all[saved] == "": // its machine may never come back
+			copies, all[saved] = append(copies, commit+":"+b.refs()+saved), commit
+		}
+		if remote[name] != "" {
+			deletions = append(deletions, ":"+ref)
+		}
+		if local[name] != "" {
+			fmt.Fprintln(&forgotten, "delete", ref)
+		}
+	}
+	if b.clone.moveRefs(ctx, copies...) != nil { // another worker was faster, or the next sweep does it
+		return nil
+	}
+	if err = b.clone.moveRefs(ctx, deletions...); err != nil {
+		err = b.clone.moveRefs(ctx, deletions...) // it may have met another sweep
+	}
+	return errors.Join(err, b.clone.reading(forgotten.String()).do(ctx, "update-ref", "--stdin"))
+}
+
+// isPurged is also true if a new item has taken the key.
+func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
+	return !item.Lease.GetPosted() || id.ending(item.Lease) == 0 && len(item.Lease.Previous) < state.MaxPrevious
+}
+
+// pushLate pushes work that was saved while the remote was down.
+func (b *Branch) pushLate(ctx context.Context, id attemptID, ref string, item *wirepb.ReviewAnswer) {
+	if b.refused[ref] {
+		return
+	}
+	commit := b.clone.commitOf(ctx, ref)
+	t := b.newTree(id, commit, b.clone.env)
+	g := b.clone.git
+	if b.clone.hasPushHook() { // it must judge this work, and not the user's checkout
+		defer func() { b.warn(ctx, t.remove()) }()
+		if t.checkOut(ctx) != nil {
+			return
+		}
+		g = t.git
+	}
+	_, err := b.clone.pushFrom(ctx, g, ref+":"+ref)
+	if note := id.noteIn(item.Review); err == nil && note.OnlyOn != "" {
+		note.OnlyOn = ""
+		_ = b.storeNote(ctx, id, note) // the clone still has the ref, so the old note stays true
+	} else if statusOf(err) == 1 {
+		b.refused[ref] = true
+	}
+}

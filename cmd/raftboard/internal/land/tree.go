@@ -1,0 +1,184 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// tree is a linked work tree. Its exported fields are its record, from which another worker can save and remove it.
+type tree struct {
+	Dir      string    `json:"dir"` // never used again, because a fenced command may still write there
+	Attempt  attemptID `json:"attempt"`
+	Ref      string    `json:"ref"`                // for work that does not land
+	Start    string    `json:"start"`              // the commit that was checked out
+	Settings []string  `json:"settings,omitempty"` // the files that came from the user's checkout
+	SetUp    string    `json:"set_up,omitempty"`   // the Git tree of what the setup left
+	InUse    bool      `json:"in_use,omitempty"`   // the command may have changed it
+	Commit   string    `json:"commit,omitempty"`   // of all the work; once there is one, the files do not matter
+
+	clone      *clone
+	git        git
+	record     string
+	submodules string // their changes before the command ran
+}
+
+func (b *Branch) newTree(id attemptID, start string, env []string) *tree {
+	name := "tree-" + randomName()
+	t := &tree{Dir: filepath.Join(b.trees, name), Attempt: id, Ref: b.refs() + workRefs + id.inRef(), Start: start}
+	t.attach(b.clone, filepath.Join(b.home, name+".json"), env)
+	return t
+}
+
+func (t *tree) attach(c *clone, record string, env []string) {
+	t.clone, t.record, t.git = c, record, c.git
+	t.git.dir, t.git.env = t.Dir, env
+}
+
+// own is one of the files that Git keeps for this tree.
+func (t *tree) own(name string) string {
+	return filepath.Join(t.clone.shared, "worktrees", filepath.Base(t.Dir), name)
+}
+
+func (t *tree) writeRecord() error {
+	if err := os.WriteFile(t.record+".new", asJSON(t), 0o666); err != nil {
+		return err
+	}
+	return os.Rename(t.record+".new", t.record)
+}
+
+// checkOut makes the tree. It has no branch, so nothing writes to the configuration that all trees share.
+func (t *tree) checkOut(ctx context.Context) error {
+	if err := t.writeRecord(); err != nil {
+		return err
+	}
+	if err := t.clone.do(ctx, "worktree", "add", "--quiet", "--detach", t.Dir, t.Start); err != nil {
+		return err
+	}
+	t.git = t.git.with("core.hooksPath=" + t.clone.hooks) // a relative one, as husky's, may not be in the tree
+	if t.clone.sparse {                                   // the check must see all files
+		return t.git.do(ctx, "sparse-checkout", "disable")
+	}
+	return nil
+}
+
+func (t *tree) hasSubmodules() bool { return exists(filepath.Join(t.Dir, ".gitmodules")) }
+
+// updateSubmodules does without --init, which would write to the shared configuration.
+func (t *tree) updateSubmodules(ctx context.Context) error {
+	if !t.hasSubmodules() {
+		return nil
+	}
+	g := t.clone.with("submodule.active=.")
+	g.dir, g.silence = t.Dir, transferSilence
+	return g.do(ctx, "submodule", "update", "--recursive", "--force", "--progress")
+}
+
+func (t *tree) inSubmodules(ctx context.Context, line string) (string, error) {
+	if !t.hasSubmodules() {
+		return "", nil
+	}
+	return t.git.run(ctx, "submodule", "foreach", "--quiet", "--recursive", line)
+}
+
+// constant: where agent hosts look for a project's bridge and hooks.
+var hostSettings = []string{".mcp.json", ".claude/settings.json", ".claude/settings.local.json", ".codex/config.toml", ".gemini/settings.json",
+	"opencode.json", "opencode.jsonc", ".cursor/mcp.json", ".vscode/mcp.json"}
+
+// copySettings brings the hosts' settings that the user has not committed. It follows no link out of the tree.
+func (t *tree) copySettings(ctx context.Context) error {
+	root, err := os.OpenRoot(t.Dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	for _, dir := range slices.Compact([]string{"", t.clone.subdir}) {
+		for _, name := range hostSettings {
+			name = dir + name
+			content, err := os.ReadFile(filepath.Join(t.clone.dir, name))
+			if err != nil {
+				continue
+			}
+			if exists(filepath.Join(t.Dir, name)) && t.clone.isCommitted(ctx, name) {
+				continue
+			}
+			_ = root.Remove(name) // it may be a link
+			if err := cmp.Or(root.MkdirAll(path.Dir(name), 0o777), root.WriteFile(name, content, 0o600)); err != nil {
+				return err
+			}
+			t.Settings = append(t.Settings, name)
+		}
+	}
+	return nil
+}
+
+// isCommitted does not ask "git diff", which may write the user's index.
+func (c *clone) isCommitted(ctx context.Context, name string) bool {
+	return c.value(ctx, "hash-object", "--", name) == c.value(ctx, "rev-parse", "--quiet", "--verify", "HEAD:"+name)
+}
+
+// reset puts the tracked files at a commit.
+func (t *tree) reset(ctx context.Context, commit string) error {
+	return t.git.mechanical().do(ctx, "checkout", "--quiet", "--force", "--detach", commit)
+}
+
+// clean leaves exactly what a fresh clone of a commit has.
+func (t *tree) clean(ctx context.Context, commit string) error {
+	if err := t.reset(ctx, commit); err != nil {
+		return err
+	}
+	if err := t.whenWritable(func() error { return t.git.do(ctx, "clean", "-ffdxq") }); err != nil {
+		return err
+	}
+	if err := t.updateSubmodules(ctx); err != nil {
+		return err
+	}
+	_, err := t.inSubmodules(ctx, "git clean -ffdxq")
+	return err
+}
+
+// conflictsAfter explains the error of a merge by the files that conflict, if there are any.
+func (t *tree) conflictsAfter(ctx context.Context, merged error) ([]string, error) {
+	if merged == nil {
+		return nil, nil
+	}
+	files, err := t.git.paths(ctx, "diff-files", "-z", "--name-only", "--diff-filter=U")
+	if err != nil || len(files) == 0 {
+		return nil, merged
+	}
+	return slices.Compact(files), nil
+}
+
+// whenWritable repeats a removal that met read-only directories, such as those of Go's module cache.
+func (t *tree) whenWritable(remove func() error) error {
+	if remove() == nil {
+		return nil
+	}
+	_ = filepath.WalkDir(t.Dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() {
+			_ = os.Chmod(path, 0o755) // the second removal reports what is left
+		}
+		return nil
+	})
+	return remove()
+}
+
+// remove does not use "git worktree remove", which refuses a tree that is damaged or only half made.
+func (t *tree) remove() error {
+	if !strings.HasPrefix(filepath.Base(t.Dir), "tree-") {
+		return errors.New(t.record + " does not name a work tree; delete that file")
+	}
+	t.InUse, t.Commit = false, ""  // or a sweep would save half a tree
+	_ = t.writeRecord()            // on a full disk, the removal matters more
+	_ = os.Remove(t.own("gitdir")) // first, so that Git no longer looks at the rest
+	if err := errors.Join(t.whenWritable(func() error { return os.RemoveAll(t.Dir) }), os.RemoveAll(t.own(""))); err != nil {
+		return err
+	}
+	return os.RemoveAll(t.record)
+}

@@ -1,0 +1,88 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/land"
+)
+
+func declareGitFlags(flags *pflag.FlagSet, git *land.Options) {
+	flags.StringVar(&git.Name, "git", "", "run CMD in a work tree of its own, and merge its changes into this `branch` as the item completes")
+	flags.StringVar(&git.Setup, "setup", "", "with --git, run this shell `command` in the work tree before CMD, and before each check")
+	flags.StringVar(&git.Check, "check", "", "with --git, merge only if this shell `command` passes on the result")
+}
+
+func checkGitFlags(flags *pflag.FlagSet, git land.Options) error {
+	for _, name := range []string{"git", "setup", "check"} {
+		switch {
+		case !flags.Changed(name):
+		case flags.Lookup(name).Value.String() == "": // as from a variable that is not set
+			return exitcode.Usagef("give it a value, or leave it out", "--%s is empty", name)
+		case git.Name == "":
+			return exitcode.Usagef("add --git BRANCH", "--%s goes with --git only", name)
+		case flags.Changed("batch"):
+			return exitcode.Usagef("leave out --batch", "with --git, each item has a work tree and a commit of its own")
+		}
+	}
+	return nil
+}
+
+// openBranch fills in the options that every user of a branch shares.
+func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options) (_ *land.Branch, err error) {
+	if git.Worker, err = a.remote.Me(ctx); err != nil {
+		return nil, err
+	}
+	git.Board, git.Mask, git.ResumeHint = b, a.g.Mask, a.console.Hint("{landing-resume $branch}", git.Name)
+	return land.Open(ctx, git)
+}
+
+// workOnBranch is the worker of --git.
+func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git land.Options) (err error) {
+	// The board must not time the attempt, because the wait in line is not the item's fault.
+	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
+	git.Guard, git.Warn, git.Draining = w.runner.Guard, w.display.sayLost, w.claiming.Done()
+	if w.branch, err = w.openBranch(w.claiming, b, git); err != nil {
+		return err
+	}
+	defer w.branch.Close()
+	if err := w.branch.Start(w.claiming); err != nil {
+		return cmp.Or(w.claiming.Err(), err)
+	}
+	watching, stopWatching := context.WithCancel(w.aborted)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { w.branch.Watch(watching) })
+	err = b.Work(w.claiming, opts, w.workOnItem)
+	stopWatching()
+	watcher.Wait()
+	if _, stuck := errors.AsType[*client.StuckError](err); err != nil && !stuck {
+		return err
+	}
+	behind := explainStop(w.branch.Finish(w.aborted))
+	if !opts.UntilEmpty {
+		return err
+	}
+	return cmp.Or(behind, err)
+}
+
+func explainStop(err error) error {
+	if stop, is := errors.AsType[*land.StoppedError](err); is {
+		return &exitcode.Error{Status: exitcode.State, Msg: "landing on " + stop.Branch + " has stopped, because " + stop.Cause, Hint: stop.NextStep}
+	}
+	return err
+}
+
+// landItem runs the command in a work tree, and completes the item unless it returns an error.
+func (w *workRun) landItem(ctx context.Context, lease *client.Lease, input []byte, env []string, log job.Log) error {
+	return w.branch.Attempt(ctx, land.Task{Lease: lease, Input: input, Env: env, Log: log,
+		Run: func(ctx context.Context, place land.Place) ([]byte, error) {
+			return w.runIn(ctx, lease, input, place, log)
+		}})
+}
