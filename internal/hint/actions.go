@@ -86,6 +86,7 @@ var Actions = map[string]Action{
 	"results":           {"results", "", onBoard, ""},
 	"run":               {"run", "", onBoard, ""},
 	"work":              {"work", "$1", onBoard, ""},
+	"landing-resume":    {"landing", "$1 --resume", Address | Board, ""}, // for another person than the worker
 	"loop-open":         {"loop open", "", onBoard, "POST /loops"},
 	"loop-close":        {"loop close", "$1", onBoard, "DELETE /loops/$1"},
 
