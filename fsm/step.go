@@ -77,7 +77,7 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	}
 	r := m.onBoard(c)
 	if c.WithReport != nil {
-		m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: c.WithReport}})
+		m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: board.RiderOf(m.state, c)}})
 	}
 	m.introduce(c, r)
 	return r

@@ -84,5 +84,8 @@ func recallComplete(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	recallNamespace(x, next)
 	next.Rev, next.Replayed = k.Rev, true
 	r.Key, r.Field, r.Got, r.Limit, r.ExpiresTMs, r.ExpiresInMs = o.Key, "", 0, 0, 0, 0
+	if k.Flags&keptOffered != 0 {
+		r.Field = boardpb.FieldOffered
+	}
 	r.Results = []*boardpb.Result{Explain(next)}
 }

@@ -29,6 +29,7 @@ type write struct {
 	keep       bool     // the key outlives the item of forClaim
 	unique     bool     // an item that is there already is not added again, where the namespace says so
 	always     bool     // the result of a finished item: may use the reserve above the cap
+	checkOnly  bool     // nothing is written, and the answer is nil if it would have been
 }
 
 // constant: the operations on entries.
@@ -263,6 +264,9 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	// A producer may share its loop with a worker, so a new item must name the lease that it is posted under.
 	if !fits && !replaces && (posts && !namesHeldItem(x) || !inHolderReserve(x, need)) {
 		return fullBoard(x, w.key, need)
+	}
+	if w.checkOnly {
+		return nil
 	}
 	if w.forClaim != nil {
 		e.Late = addPartial(x, w.forClaim, w.key)

@@ -144,7 +144,8 @@ const (
 	keptOp
 	keptMerged
 	keptDuplicate
-	keptNotRun // a step of a work batch was refused before it ran
+	keptNotRun  // a step of a work batch was refused before it ran
+	keptOffered // a completion only offered its result, and Field is that of its claim
 )
 
 // identityOf is where the answer to a command is remembered; "" if it has no identity.
@@ -208,6 +209,9 @@ func summarize(x *state.Txn, r *boardpb.Result, k *boardpb.Kept) {
 			keepNext(k, one)
 		} else {
 			k.Numbers = append(k.Numbers, numbersOf(c, i, one)...)
+			if one.Field == boardpb.FieldOffered {
+				k.Got |= 1 << i // a txn has at most 64 operations
+			}
 		}
 	}
 	k.Numbers = append(k.Numbers, placesOf(c.GetClaim().GetKeys(), r.InTheWay)...)
@@ -216,7 +220,7 @@ func summarize(x *state.Txn, r *boardpb.Result, k *boardpb.Kept) {
 		k.Numbers = append(k.Numbers, *n)
 	}
 	k.Flags = flag(r.Renewed, keptRenewed) | flag(r.Late, keptLate) | flag(r.Merged, keptMerged) |
-		flag(r.DuplicateOf != "", keptDuplicate)
+		flag(r.DuplicateOf != "", keptDuplicate) | flag(r.Field == boardpb.FieldOffered && c.GetComplete().GetNext() != nil, keptOffered)
 	switch {
 	case r.FailedGuard != nil:
 		k.Flags, k.Failed = k.Flags|keptGuard, *r.FailedGuard

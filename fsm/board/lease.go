@@ -333,10 +333,15 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	if r != nil {
 		return r
 	}
+	if v := x.ItemReview(o.Key); v.GetGeneration() == o.Generation {
+		return offer(x, o, v)
+	} else if v != nil {
+		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes})
+	}
 	var out *boardpb.Result
 	if o.Result == nil {
 		out = x.NewResult()
-	} else if out = storeResult(x, o); out.Outcome != boardpb.Outcome_OUTCOME_OK {
+	} else if out = storeResult(x, o, false); out.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return out
 	} else {
 		l = x.Lease(o.Key)
@@ -376,8 +381,8 @@ func resultsAllowed(x *state.Txn, key string) *boardpb.Result {
 	return ownerOnly(space, key, x.Command().Actor)
 }
 
-func storeResult(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
-	w := write{key: o.Key, generation: o.Generation, value: o.Result, overwrite: true, always: true, cites: o.Cites}
+func storeResult(x *state.Txn, o *boardpb.Complete, checkOnly bool) *boardpb.Result {
+	w := write{key: o.Key, generation: o.Generation, value: o.Result, overwrite: true, always: true, cites: o.Cites, checkOnly: checkOnly}
 	w.cause = x.OriginOf(o.Key).Cause
 	if o.ResultsKey != "" {
 		w.key, w.generation, w.forClaim = o.ResultsKey, 0, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}

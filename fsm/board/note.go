@@ -44,13 +44,13 @@ func refused(x *state.Txn, r *boardpb.Result) {
 		if ev.Kind == boardpb.Kind_KIND_SENT && r.Code == boardpb.Code_CODE_UNSPECIFIED && x.AtLevel(state.Level2) {
 			ev.Reason = fileOpName(x.Command()) + ": " + strings.ToLower(strings.TrimPrefix(r.Outcome.String(), "OUTCOME_"))
 		}
-	case r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
+	case r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field != fieldPointer:
 		n.Conflicts++
 		x.Use(r.Key, func(u *boardpb.Usage) { u.Conflicts++ })
 		ev.Kind = boardpb.Kind_KIND_CONFLICT
 		conflicted(x, r.Key)
 	case r.Code == boardpb.Code_CODE_UNSPECIFIED:
-		return // held, done, not_ready, timeout: the ordinary life of a queue
+		return // held, done, not_ready, timeout, a pointer that has moved: the ordinary life of a queue
 	case isFence(r.Code) || r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldGeneration:
 		n.FenceRejections++
 		x.Use(r.Key, func(u *boardpb.Usage) { u.FenceRejections++ })

@@ -140,7 +140,8 @@ func recallTxn(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		return
 	}
 	c, numbers, size := x.Command(), k.Numbers, 0
-	for _, op := range c.GetTxn().Ops {
+	r.Got = 0
+	for i, op := range c.GetTxn().Ops {
 		one := Alone(c, op)
 		switch {
 		case op.GetClaim() != nil:
@@ -150,6 +151,9 @@ func recallTxn(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			r.Results = append(r.Results, grant)
 		case one == nil:
 			r.Results = append(r.Results, recallOne(x, op, numbers[0]))
+			if k.Got&(1<<i) != 0 {
+				r.Results[i].Field = boardpb.FieldOffered
+			}
 		case one.GetPost() != nil:
 			r.Results = append(r.Results, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: state.MessageKey(numbers[0]), Version: numbers[0]})
 		default:

@@ -33,6 +33,8 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 		first := boardpb.RunsAlone(r.Key) // a repeated answer has lost its text
 		r.Message, r.Hint = first.Message, first.Hint
 	case r.Message != "":
+	case isOfReview(r):
+		r.Message, r.Hint = explainReview(r)
 	case r.Code != boardpb.Code_CODE_UNSPECIFIED:
 		r.Message, r.Hint = explainCode(r)
 	default:

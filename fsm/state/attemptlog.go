@@ -139,7 +139,7 @@ func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 	logTable.put(x, idOfLog(v), v, false)
 }
 
-// forgetAttempts drops the logs of the attempts that a lease no longer lists, and the counts of an item that is gone.
+// forgetAttempts drops the logs and notes of the attempts that a lease no longer lists, and the counts and review of an item that is gone.
 func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
 	replaced := l == nil || old.GetPosted() != l.Posted
@@ -149,12 +149,18 @@ func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	if replaced && !isHeld(l) && x.ItemCounts(old.Key) != nil {
 		countsTable.put(x, old.Key, nil, true)
 	}
+	if v := x.ItemReview(old.Key); v != nil {
+		x.trimReview(v, l, replaced && !isHeld(l))
+	}
 	for _, p := range old.Previous {
-		listed := slices.ContainsFunc(l.GetPrevious(), func(q *boardpb.Previous) bool { return q.Generation == p.Generation })
-		if !listed && x.AttemptLog(old.Key, p.Generation) != nil {
+		if !listsAttempt(l, p.Generation) && x.AttemptLog(old.Key, p.Generation) != nil {
 			logTable.put(x, logID(old.Key, p.Generation), nil, true)
 		}
 	}
+}
+
+func listsAttempt(l *boardpb.Lease, generation uint64) bool {
+	return slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool { return p.Generation == generation })
 }
 
 func (s *soundness) logs() {

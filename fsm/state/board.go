@@ -76,6 +76,7 @@ type board struct {
 	triggers      triggerIndex
 	firingBytes   int // what the firings count against the memory budget
 	countsBytes   int // and the counts of items
+	reviewBytes   int // and the reviews and pointers
 	logs          logIndex
 	after         afterIndex
 	neededBy      links

@@ -26,19 +26,8 @@ func countsMemory(v *boardpb.ItemCounts) int {
 	return keyMemory + int(allocated(uint64(len(v.Key)))) + nameMemory*len(v.Names) + len(v.Attempts)*(attemptMemory+valueMemory*len(v.Names))
 }
 
-func (b *board) priceCounts() {
-	b.countsBytes = 0
-	countsTable.on(b).scan(func(_ string, r *Record[*boardpb.ItemCounts]) bool {
-		b.countsBytes += countsMemory(r.newest())
-		return true
-	})
-}
-
 func (x *Txn) commitCounts(at uint64) {
-	for _, ch := range countsTable.staged(x).list {
-		old, _ := countsTable.on(x.b).get(ch.key)
-		x.b.countsBytes += countsMemory(ch.v) - countsMemory(old)
-	}
+	x.b.countsBytes += stagedMemory(x, countsTable, countsMemory)
 	commitPlain(x, at, countsTable, (*encoder).itemCounts)
 }
 

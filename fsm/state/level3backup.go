@@ -10,7 +10,7 @@ import (
 // the fields that firstLevel4Field lists. It never changes r, whose contents belong to the live state.
 func (b *olderBackup) stripLevel4(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	if r.GetSteered() != nil || r.GetTrigger() != nil || r.GetFiring() != nil || isAttemptPosition(r) ||
-		r.GetAttemptLog() != nil || r.GetItemCounts() != nil || r.GetFailureStreak() != nil {
+		r.GetAttemptLog() != nil || r.GetItemCounts() != nil || r.GetFailureStreak() != nil || r.GetItemReview() != nil || r.GetPointer() != nil {
 		return nil
 	}
 	if r.GetHead() != nil && r.Board != ClusterBoard {

@@ -91,7 +91,7 @@ func (b *board) priced() uint64 {
 	records := messageTable.on(b).len() + markTable.on(b).len() + executionTable.on(b).len() + sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + b.surplus + recordMemory*records +
-		b.bookkeepingMemory()
+		b.reviewBytes + b.bookkeepingMemory()
 	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
 		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + uploadMemory(b.newestPart())
 }
@@ -103,6 +103,24 @@ func (b *board) bookkeepingMemory() int {
 	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()+triggerTable.on(b).len()) +
 		readersMemory*readerTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes +
 		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
+}
+
+// tableMemory is the price of a table's records.
+func tableMemory[V any](b *board, t *plainTable[V], price func(V) int) (memory int) {
+	t.on(b).scan(func(_ string, r *Record[V]) bool {
+		memory += price(r.newest())
+		return true
+	})
+	return memory
+}
+
+// stagedMemory is how much a Txn adds to that.
+func stagedMemory[V any](x *Txn, t *plainTable[V], price func(V) int) (memory int) {
+	for _, ch := range t.staged(x).list {
+		old, _ := t.on(x.b).get(ch.key)
+		memory += price(ch.v) - price(old)
+	}
+	return memory
 }
 
 // retriedStates is how many states of a lease record cost retryMemory. l is the newest of them, or nil.
@@ -164,7 +182,7 @@ func (s *State) atBudget() bool { return s.AtLevel(Level3) && s.memory > BudgetO
 // them for a new item, which is the dearest record.
 func (x *Txn) MemoryWith(need uint64) uint64 {
 	n := x.s.memory + itemMemory + allocated(x.head.liveBytes+need) - allocated(x.b.head.liveBytes)
-	return n + uint64(keyMemory*len(entryTable.staged(x).list)+(itemMemory-keyMemory)*(len(leaseTable.staged(x).list)-x.relinked))
+	return n + uint64(keyMemory*len(entryTable.staged(x).list)+(itemMemory-keyMemory)*(len(leaseTable.staged(x).list)-x.relinked)+x.ReviewGrowth())
 }
 
 // FitsBudget tells whether the memory budget has room for need more live bytes. Nothing is given up to make

@@ -19,7 +19,8 @@ func (b *board) recount() {
 	b.indexTriggers()
 	b.countFirings()
 	b.indexLogs()
-	b.priceCounts()
+	b.countsBytes = tableMemory(b, countsTable, countsMemory)
+	b.reviewBytes = tableMemory(b, reviewTable, reviewMemory) + tableMemory(b, pointerTable, pointerMemory)
 	b.expiring, b.statuses = nil, statusIndex{}
 	if len(b.schema.retaining) > 0 {
 		b.expiring = make([]expiringItems, len(b.schema.spaces))

@@ -47,6 +47,7 @@ func (b *board) sound() error {
 	s.triggers()
 	s.logs()
 	s.counts()
+	s.reviews()
 	s.files()
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
 		rev, sub := uint64(0), uint32(0)

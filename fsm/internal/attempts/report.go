@@ -16,7 +16,7 @@ import (
 // Store takes a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
 func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	l := x.Lease(o.Key)
-	p := find(l, o.Generation)
+	p := Find(l, o.Generation)
 	switch {
 	case p == nil:
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Message: fmt.Sprintf("%s lists no attempt with generation %d", o.Key, o.Generation),
@@ -44,7 +44,8 @@ func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	return storeCounts(x, l, o)
 }
 
-func find(l *boardpb.Lease, generation uint64) *boardpb.Previous {
+// Find returns the attempt of a generation if the lease lists it, or nil.
+func Find(l *boardpb.Lease, generation uint64) *boardpb.Previous {
 	for _, p := range Listed(l) {
 		if p.Generation == generation {
 			return p
@@ -97,7 +98,7 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, o *boardpb.AttemptReport) *boar
 			Hint:    "use the names that it has: " + strings.Join(old.GetNames(), ", ")}
 	}
 	for _, a := range old.GetAttempts() {
-		values := valuesOf(item, find(l, a.Generation).GetGeneration())
+		values := valuesOf(item, Find(l, a.Generation).GetGeneration())
 		for i, n := range a.Values {
 			values[i] += n
 		}

@@ -137,6 +137,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return dump(b, q.Dump, answer)
 	case *wirepb.ReadRequest_Leases:
 		return leases(b, actor, q.Leases, answer)
+	case *wirepb.ReadRequest_Review:
+		return readReview(b, actor, q.Review, answer)
 	case *wirepb.ReadRequest_Logs:
 		return readLogs(b, actor, q.Logs, answer)
 	case *wirepb.ReadRequest_Search:
@@ -418,7 +420,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
-		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs:
+		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

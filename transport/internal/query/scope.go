@@ -37,6 +37,10 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(q.History.Key)
 	case *wirepb.ReadRequest_Logs:
 		return keys(q.Logs.GetKey())
+	case *wirepb.ReadRequest_Review:
+		if q.Review.GetPointer() == "" {
+			return keys(q.Review.GetKey())
+		}
 	case *wirepb.ReadRequest_Why:
 		return keys(q.Why.Key)
 	case *wirepb.ReadRequest_Content:

@@ -1,0 +1,159 @@
+package board
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/attempts"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.
+var (
+	reviewOp = keyOp(operation[*boardpb.Review]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
+		checkWith: checkReview, apply: review})
+	movePointerOp = newOp(operation[*boardpb.MovePointer]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
+		check: checkMovePointer, apply: movePointer})
+)
+
+// The cases of their refusals, in Result.Field.
+const (
+	fieldAttempt = "attempt"
+	fieldPointer = "pointer"
+)
+
+func checkReview(c *boardpb.Command, o *boardpb.Review) *boardpb.Result {
+	switch onlyNotes := o.Step == boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED; {
+	case o.Step < 0 || o.Step > boardpb.ReviewStep_REVIEW_STEP_END:
+		return bad("step", "%d is not known; give begin, resume or end", o.Step)
+	case onlyNotes && len(o.Note) == 0:
+		return bad("note", "give a step, a note or both")
+	case !onlyNotes && c.Loop == "":
+		return bad("loop", "a step of a review needs the loop that holds the item")
+	}
+	return checkSmallValue("note", o.Note, boardpb.MaxReviewNoteBytes)
+}
+
+func checkMovePointer(o *boardpb.MovePointer) *boardpb.Result {
+	if o.Name == "" {
+		return bad("name", "give the pointer a name")
+	}
+	return firstBad(checkText("name", o.Name, boardpb.MaxPointerNameBytes),
+		checkSmallValue("from", o.From, boardpb.MaxPointerBytes), checkSmallValue("to", o.To, boardpb.MaxPointerBytes))
+}
+
+// checkSmallValue is for a value that may be left out, and whose limit no setting raises.
+func checkSmallValue(field string, v []byte, most int) *boardpb.Result {
+	switch {
+	case len(v) == 0:
+		return nil
+	case len(v) > most:
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: field, Got: uint64(len(v)), Limit: uint64(most),
+			Message: fmt.Sprintf("%s: %d bytes, at most %d", field, len(v), most), Hint: "shorten it, or store a reference"}
+	}
+	return checkValue(field, v)
+}
+
+func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
+	if r := mayReview(x, o); r != nil {
+		return r
+	}
+	old := x.ItemReview(o.Key)
+	v := &boardpb.ItemReview{Key: o.Key, Generation: old.GetGeneration(), Offer: old.GetOffer(), Notes: old.GetNotes()}
+	switch o.Step {
+	case boardpb.ReviewStep_REVIEW_STEP_BEGIN:
+		v.Generation, v.Offer = o.Generation, nil
+	case boardpb.ReviewStep_REVIEW_STEP_RESUME:
+		v.Generation = o.Generation
+	case boardpb.ReviewStep_REVIEW_STEP_END:
+		v.Generation, v.Offer = 0, nil
+	}
+	if len(o.Note) > 0 {
+		v.Notes = slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool { return n.Generation == o.Generation })
+		v.Notes = append(v.Notes, &boardpb.ReviewNote{Generation: o.Generation, Note: bytes.Clone(o.Note), WallMs: x.Wall()})
+		slices.SortFunc(v.Notes, func(a, b *boardpb.ReviewNote) int { return cmp.Compare(b.Generation, a.Generation) })
+	}
+	x.PutItemReview(v)
+	fits := x.FitsHalfTheReserve // the other half is for those who can still finish
+	if l := x.Lease(o.Key); l.State == held && l.Generation == o.Generation {
+		fits = x.FitsBudgetReserve
+	}
+	return cmp.Or(checkGrowth(x, o.Key, fits), &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation})
+}
+
+func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
+	if o.Step != boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED {
+		return OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
+	}
+	switch p := attempts.Find(x.Lease(o.Key), o.Generation); {
+	case p == nil:
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: fieldAttempt, Key: o.Key, YourGeneration: o.Generation}
+	case p.Owner != Caller(x):
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: fieldAttempt, Key: o.Key, YourGeneration: o.Generation, Holder: p.Owner}
+	}
+	return nil
+}
+
+// checkGrowth refuses the staged reviews and pointers if they take more memory than before, and more than fits.
+func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb.Result {
+	if x.ReviewGrowth() > 0 && !fits(0) {
+		return overBudget(x.Cluster(), key, x.MemoryWith(0))
+	}
+	return nil
+}
+
+// offer is the rest of Complete for a lease whose holder reviews its completions.
+func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Result {
+	if o.Result != nil {
+		if r := storeResult(x, o, true); r != nil {
+			return r
+		}
+	}
+	cites, _ := resolveCites(x, o.Cites) // storeResult has checked them
+	x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes,
+		Offer: &boardpb.Offer{Worker: Caller(x), Result: bytes.Clone(o.Result), ResultsKey: strings.Clone(o.ResultsKey), Cites: cites}})
+	if r := checkGrowth(x, o.Key, x.FitsBudgetReserve); r != nil {
+		return r
+	}
+	renew(x, x.Lease(o.Key), nil)
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, Field: boardpb.FieldOffered}
+}
+
+func movePointer(x *state.Txn, o *boardpb.MovePointer) *boardpb.Result {
+	if old := x.Pointer(o.Name); !bytes.Equal(old.GetValue(), o.From) {
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: fieldPointer, Author: old.GetAuthor()}
+	}
+	x.PutPointer(&boardpb.Pointer{Name: o.Name, Value: bytes.Clone(o.To), Author: Caller(x), WallMs: x.Wall()})
+	if n := x.PointerCount(); n > boardpb.MaxPointers {
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldPointer, Got: uint64(n), Limit: boardpb.MaxPointers}
+	}
+	fits := x.FitsBudget
+	if worksOnItem(x) {
+		fits = x.FitsBudgetReserve
+	}
+	return cmp.Or(checkGrowth(x, "", fits), &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK})
+}
+
+// isOfReview looks at the code too, because other refusals have a user's name for something in their Field.
+func isOfReview(r *boardpb.Result) bool {
+	return r.Field == fieldAttempt && r.Key != "" && (r.Code == boardpb.Code_CODE_NOT_FOUND || r.Code == boardpb.Code_CODE_FORBIDDEN) ||
+		r.Field == fieldPointer && (r.Code == boardpb.Code_CODE_BAD_REQUEST || r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT)
+}
+
+func explainReview(r *boardpb.Result) (message, hint string) {
+	switch {
+	case r.Code == boardpb.Code_CODE_NOT_FOUND:
+		return fmt.Sprintf("%s lists no attempt with generation %d", r.Key, r.YourGeneration), "{why $key} shows its attempts"
+	case r.Code == boardpb.Code_CODE_FORBIDDEN:
+		return fmt.Sprintf("generation %d of %s is an attempt of %s", r.YourGeneration, r.Key, r.Holder), "use the name that claimed the item"
+	case r.Code == boardpb.Code_CODE_BAD_REQUEST:
+		return fmt.Sprintf("the board has %d pointers, which is the limit", r.Limit), "remove one that is no longer needed"
+	case r.Author == "":
+		return "the pointer does not exist, and you named a value that it must have", "name no value in order to create it"
+	}
+	return fmt.Sprintf("the pointer is not where you expected it; %s moved it last", r.Author), "read it, and move it from the value that it has"
+}

@@ -1,0 +1,183 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Reviews and pointers count against the memory budget, but not against a board's cap. They take no rev.
+
+var (
+	reviewTable  = new(plainTable[*boardpb.ItemReview]) // constant: by key
+	pointerTable = new(plainTable[*boardpb.Pointer])    // constant: by name
+)
+
+func (e *encoder) itemReview(board string, v *boardpb.ItemReview) Sum {
+	e.start('v', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func (e *encoder) pointer(board string, v *boardpb.Pointer) Sum {
+	e.start('x', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func reviewMemory(v *boardpb.ItemReview) int {
+	const partBytes = 96
+	if v == nil {
+		return 0
+	}
+	bytes := len(v.Key)
+	if o := v.Offer; o != nil {
+		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey)
+		for _, ref := range o.Cites {
+			bytes += partBytes + len(ref)
+		}
+	}
+	for _, n := range v.Notes {
+		bytes += partBytes + len(n.Note)
+	}
+	return keyMemory + int(allocated(uint64(bytes)))
+}
+
+func pointerMemory(v *boardpb.Pointer) int {
+	if v == nil {
+		return 0
+	}
+	return recordMemory + int(allocated(uint64(len(v.Name)+len(v.Value)))) // the same whoever moves it
+}
+
+// ReviewGrowth is how much more the reviews and pointers cost after this Txn.
+func (x *Txn) ReviewGrowth() int {
+	if x.changed&(1<<reviewTable.position|1<<pointerTable.position) == 0 {
+		return 0
+	}
+	return stagedMemory(x, reviewTable, reviewMemory) + stagedMemory(x, pointerTable, pointerMemory)
+}
+
+func (x *Txn) commitReviews(at uint64) {
+	x.b.reviewBytes += stagedMemory(x, reviewTable, reviewMemory)
+	commitPlain(x, at, reviewTable, (*encoder).itemReview)
+}
+
+func (x *Txn) commitPointers(at uint64) {
+	x.b.reviewBytes += stagedMemory(x, pointerTable, pointerMemory)
+	commitPlain(x, at, pointerTable, (*encoder).pointer)
+}
+
+// ItemReview returns the record of an item's reviews, or nil. Do not change it.
+func (x *Txn) ItemReview(key string) (v *boardpb.ItemReview) {
+	if !isEmpty(x, reviewTable) {
+		v, _ = lookup(x, reviewTable, key)
+	}
+	return v
+}
+
+// ItemReview is that of a View.
+func (b *Board) ItemReview(key string) *boardpb.ItemReview {
+	v, _ := reviewTable.in(b.published).get(key, b.at)
+	return v
+}
+
+// UnderReview tells whether a generation is held, and its completions are offers.
+func (s *State) UnderReview(board, key string, generation uint64) bool {
+	b := s.boards[board]
+	if b == nil {
+		return false
+	}
+	if v, _ := reviewTable.on(b).get(key); v.GetGeneration() != generation {
+		return false
+	}
+	l := b.lease(key)
+	return isHeld(l) && l.Generation == generation
+}
+
+// PutItemReview stages the record of an item's reviews, or drops it if it says nothing.
+func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
+	if v.Key = strings.Clone(v.Key); v.Generation > 0 || v.Offer != nil || len(v.Notes) > 0 {
+		reviewTable.put(x, v.Key, v, false)
+	} else if x.ItemReview(v.Key) != nil {
+		reviewTable.put(x, v.Key, nil, true)
+	}
+}
+
+// listedNotes are the notes of the attempts that a lease lists as ended, and that of the running generation.
+func listedNotes(v *boardpb.ItemReview, l *boardpb.Lease, running uint64) []*boardpb.ReviewNote {
+	return slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool {
+		return n.Generation != running && !listsAttempt(l, n.Generation)
+	})
+}
+
+// trimReview drops the notes of the attempts that l no longer lists, or all of an item that is gone.
+func (x *Txn) trimReview(v *boardpb.ItemReview, l *boardpb.Lease, gone bool) {
+	if gone {
+		reviewTable.put(x, v.Key, nil, true)
+	} else if notes := listedNotes(v, l, l.Generation); len(notes) < len(v.Notes) {
+		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Offer: v.Offer, Notes: notes})
+	}
+}
+
+// Pointer returns a pointer as this Txn leaves it, or nil. Do not change it.
+func (x *Txn) Pointer(name string) *boardpb.Pointer {
+	v, _ := lookup(x, pointerTable, name)
+	return v
+}
+
+// Pointer is that of a View.
+func (b *Board) Pointer(name string) *boardpb.Pointer {
+	v, _ := pointerTable.in(b.published).get(name, b.at)
+	return v
+}
+
+// PointerCount is how many pointers this Txn leaves.
+func (x *Txn) PointerCount() int { return stagedLen(x, pointerTable) }
+
+// PutPointer stages a pointer, or drops it if it has no value.
+func (x *Txn) PutPointer(v *boardpb.Pointer) {
+	if len(v.Value) > 0 {
+		pointerTable.put(x, v.Name, v, false)
+	} else if x.Pointer(v.Name) != nil {
+		pointerTable.put(x, v.Name, nil, true)
+	}
+}
+
+// reviews have no history. If an item has moved on since the fork's rev, its offer and the note of the attempt
+// that ran then may tell of what the fork has not seen, so they stay behind.
+func (f *forking) reviews() {
+	reviewTable.walk(f.then, func(v *boardpb.ItemReview) bool {
+		if stored, _ := leaseTable.in(f.then.published).get(v.Key, f.then.at); stored.now.Rev <= f.then.Rev() {
+			return f.carry("item_review", v, 0)
+		}
+		notes := listedNotes(v, f.b.lease(v.Key), 0)
+		return len(notes) == 0 || f.carry("item_review", &boardpb.ItemReview{Key: v.Key, Notes: notes}, 0)
+	})
+}
+
+// pointers stand for something outside the board, which a fork does not turn back. So it gets their newest values.
+func (f *forking) pointers() {
+	pointerTable.walk(f.then, func(v *boardpb.Pointer) bool { return f.carry("pointer", v, 0) })
+}
+
+func (s *soundness) reviews() {
+	reviewTable.on(s.b).scan(func(key string, r *Record[*boardpb.ItemReview]) bool {
+		v, l := r.newest(), s.b.lease(key)
+		sound := l != nil && v.Generation <= l.Generation && len(listedNotes(v, l, l.Generation)) == len(v.Notes) &&
+			len(v.Offer.GetResult()) <= MaxValueBytes && len(v.Offer.GetCites()) <= MaxCites &&
+			(v.Offer.GetResultsKey() == "" || CheckKey(v.Offer.ResultsKey) == "")
+		for i, n := range v.Notes {
+			sound = sound && (i == 0 || n.Generation < v.Notes[i-1].Generation) &&
+				len(n.Note) > 0 && len(n.Note) <= boardpb.MaxReviewNoteBytes && n.WallMs >= 0 && n.WallMs <= lastWallMs
+		}
+		return s.must(sound, "the review of %q is not valid", key)
+	})
+	s.must(pointerTable.on(s.b).len() <= boardpb.MaxPointers, "it has too many pointers")
+	pointerTable.on(s.b).scan(func(name string, r *Record[*boardpb.Pointer]) bool {
+		v := r.newest()
+		return s.must(name != "" && len(name) <= boardpb.MaxPointerNameBytes && len(v.Value) > 0 && len(v.Value) <= boardpb.MaxPointerBytes &&
+			v.WallMs >= 0 && v.WallMs <= lastWallMs, "the pointer %q is not valid", name)
+	})
+}

@@ -1,0 +1,32 @@
+package query
+
+import (
+	"cmp"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	if q.GetKey() == "" && q.GetPointer() == "" {
+		return refusal.BadField("key", "the query names neither an item nor a pointer", "give a key, a pointer or both")
+	}
+	out := &wirepb.ReviewAnswer{Pointer: b.Pointer(q.Pointer)}
+	if q.Key != "" {
+		_, _, lease, _, refused := board.Get(b, q.Key)
+		if refused != nil && refused.Code != boardpb.Code_CODE_NOT_FOUND {
+			return refused
+		}
+		out.Lease, out.Review = lease, b.ItemReview(q.Key)
+	}
+	v, o := out.Review, out.Review.GetOffer()
+	if o != nil && (!q.WithResult || !state.ScopeOf(b.Cluster(), actor).Reaches(cmp.Or(o.ResultsKey, q.Key))) {
+		out.Review = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes,
+			Offer: &boardpb.Offer{Worker: o.Worker, ResultsKey: o.ResultsKey, Cites: o.Cites}}
+	}
+	answer.Answer = &wirepb.ReadResponse_Review{Review: out}
+	return nil
+}
