@@ -176,7 +176,11 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 
 // takeOver makes ready to land what an earlier attempt has finished.
 func (a *attempt) takeOver(ctx context.Context, commit string, offer *boardpb.Offer) error {
-	if err := a.tree.checkOut(ctx); err != nil {
+	err := a.tree.checkOut(ctx)
+	if err == nil && a.Check == "" { // the pre-push hook may need it
+		err = a.setUp(ctx)
+	}
+	if err != nil {
 		return a.putOff(ctx, err)
 	}
 	a.log("the work of an earlier attempt only has to land, so the command does not run again")

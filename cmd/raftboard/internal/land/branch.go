@@ -172,6 +172,7 @@ func (b *Branch) Watch(ctx context.Context) {
 			if time.Since(swept) < sweepEvery {
 				continue
 			}
+			_ = b.clone.do(ctx, "gc", "--auto", "--quiet") // the other commands leave that out, so as not to hold up the line
 		}
 		b.sweep(ctx)
 		swept = time.Now()

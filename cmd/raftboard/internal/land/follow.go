@@ -189,8 +189,9 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 // publish fast-forwards the branch to a commit that contains the tip. The landing ref goes in the same step, so a
 // person who takes the commit off the branch again is not overruled.
 func (b *Branch) publish(ctx context.Context, commit string, t tip) error {
-	err := b.clone.moveRefs(ctx, "--atomic", commit+":"+b.head(), ":"+t.Ref)
-	if statusOf(err) > 0 { // not every server takes atomic pushes, or deletions
+	stillThere := "--force-with-lease=" + t.Ref + ":" + t.Commit // a condition for that deletion, which forces nothing
+	rejected, err := b.clone.pushFrom(ctx, b.clone.git, "--no-verify", "--atomic", stillThere, commit+":"+b.head(), ":"+t.Ref)
+	if statusOf(err) > 0 && (strings.Contains(err.Error(), "--atomic") || forbiddenPush.MatchString(rejected[t.Ref])) { // not every server takes atomic pushes, or deletions
 		if err = b.clone.moveRefs(ctx, commit+":"+b.head()); err == nil {
 			concurrent.Notify(b.sweepNow)
 		}

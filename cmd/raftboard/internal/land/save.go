@@ -96,7 +96,10 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	if b.clone.hasPushHook() {
 		_ = t.reset(ctx, t.Commit) // the hook says so if it cannot work with the files
 	}
-	_, err := b.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
+	rejected, err := b.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
+	if len(rejected) > 0 && b.clone.fetch(ctx, "+"+t.Ref+":"+t.Ref) == nil { // a sweep has saved the same work from its landing ref
+		note.Commit, err = b.clone.commitOf(ctx, t.Ref), nil
+	}
 	if err != nil {
 		b.warn(ctx, fmt.Errorf("the work on %s is saved only in this clone, as %s: %w", t.Attempt.Key, t.Ref, err))
 	}
