@@ -38,7 +38,7 @@ func lines() map[string]string {
 	return map[string]string{
 		"get": "get facts/a", "diff": "diff", "set": "set draft 1", "append": "append facts/a 1", "delete": "delete draft", "history": "history draft",
 		"list": "list", "txn": "txn -", "post": "post claims/a 1", "watch": "watch", "dump": "dump", "view": "view --subscribe facts/*", "agent-prompt": "agent-prompt", "tool": "tool bb_list {}",
-		"work": "work claims/* -- true", "results": "results claims/*", "purge": "purge claims/* --state done",
+		"work": "work claims/* -- true", "results": "results claims/*", "purge": "purge claims/* --state done", "landing": "landing agents",
 		"trace": "trace facts/a", "who-read": "who-read facts/a", "why": "why facts/a", "invalidate": "invalidate facts/a", "stats": "stats", "schema": "schema",
 		"search": "search pool", "trigger add": "trigger add t --on facts/a --post claims/t", "trigger list": "trigger list", "trigger remove": "trigger remove t",
 		"claim": "claim claims/a", "heartbeat": "heartbeat claims/a --gen 1", "release": "release claims/a --gen 1",

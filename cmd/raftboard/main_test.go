@@ -54,6 +54,7 @@ func runScripts(t *testing.T, dir string) {
 			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "shutdown": cmdShutdown,
 			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape,
 			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript, "workbook": cmdWorkbook,
+			"clones": cmdClones, "lands": cmdLands, "works": cmdWorks, "changed": cmdChanged, "gitserver": cmdGitServer, "settip": cmdSetTip,
 		},
 	})
 }
