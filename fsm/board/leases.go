@@ -51,7 +51,7 @@ func Leases(b *state.Board, f LeaseFilter) (rows []LeaseRow, next string, r *boa
 			return false
 		}
 		row, match := want.row(l)
-		if scanned++; scanned > scanMost || match && !page.fits(proto.Size(l)) {
+		if scanned++; scanned > scanMost || match && !page.fits(proto.Size(l)+noteBytes(b, key)) {
 			next = last
 			return false
 		}
@@ -63,6 +63,14 @@ func Leases(b *state.Board, f LeaseFilter) (rows []LeaseRow, next string, r *boa
 		return true
 	})
 	return rows, next, nil
+}
+
+// noteBytes is the room in a page for the newest note of an item, which a node adds to its row.
+func noteBytes(b *state.Board, key string) int {
+	if notes := b.ItemReview(key).GetNotes(); len(notes) > 0 {
+		return len(notes[0].Note)
+	}
+	return 0
 }
 
 // reclaimable sorts all that match, since the order of expiry is not that of the keys.
@@ -85,7 +93,7 @@ func reclaimable(b *state.Board, want leaseQuery, f LeaseFilter) (rows []LeaseRo
 	slices.SortFunc(found, expiredEarlier)
 	page := newPage(f.Limit, listDefault, listMax)
 	for i, l := range found {
-		if !page.fits(proto.Size(l)) {
+		if !page.fits(proto.Size(l) + noteBytes(b, l.Key)) {
 			last := found[i-1]
 			return rows, fmt.Sprintf("%d.%d@%s", last.EndedTMs, last.ExpiresTMs, last.Key), nil
 		}

@@ -64,7 +64,12 @@ func Search(b *state.Board, f SearchFilter) (out Matches, r *boardpb.Result) {
 
 // SearchFailures is a Search among the parked or retrying items that pass a test. A nil test does not restrict.
 func SearchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool) (out Matches, r *boardpb.Result) {
-	s, r := newSearch(b, f, failure)
+	return SearchReviewed(b, f, failure, nil)
+}
+
+// SearchReviewed is SearchFailures among the items whose review passes a test. With a test, the status is the caller's name for it.
+func SearchReviewed(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool, review func(*boardpb.ItemReview) bool) (out Matches, r *boardpb.Result) {
+	s, r := newSearch(b, f, failure, review)
 	if r != nil {
 		return out, r
 	}
@@ -84,7 +89,7 @@ func SearchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease)
 			}
 		case key <= f.After, out.Next != "":
 		default:
-			if m := s.match(key); page.fits(proto.Size(m.Lease)) {
+			if m := s.match(key); page.fits(proto.Size(m.Lease) + noteBytes(b, key)) {
 				out.Rows = append(out.Rows, m)
 			} else {
 				out.Next = out.Rows[len(out.Rows)-1].Key
@@ -93,7 +98,7 @@ func SearchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease)
 		return f.Count || out.Next == ""
 	})
 	for _, l := range oldest {
-		if !page.fits(proto.Size(l)) {
+		if !page.fits(proto.Size(l) + noteBytes(b, l.Key)) {
 			break
 		}
 		out.Rows = append(out.Rows, s.match(l.Key))
@@ -109,19 +114,20 @@ func claimedEarlier(a, b *boardpb.Lease) int {
 type search struct {
 	SearchFilter
 	failure func(*boardpb.Lease) bool
+	review  func(*boardpb.ItemReview) bool
 	b       *state.Board
 	pattern state.Pattern
 	status  boardpb.ItemStatus
 }
 
-func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool) (s *search, r *boardpb.Result) {
-	s = &search{SearchFilter: f, failure: failure, b: b, status: boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(f.Status)])}
+func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool, review func(*boardpb.ItemReview) bool) (s *search, r *boardpb.Result) {
+	s = &search{SearchFilter: f, failure: failure, review: review, b: b, status: boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(f.Status)])}
 	s.Text = strings.ToLower(f.Text)
 	if f.Status == "stalled" {
 		s.status = boardpb.ItemStatus_ITEM_STATUS_HELD
 	}
 	switch {
-	case s.status == 0 && f.Status != "" && f.Status != "retrying":
+	case s.status == 0 && f.Status != "" && f.Status != "retrying" && review == nil:
 		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, parked, cancelled and done", clip(f.Status))
 	case len(f.Text) > maxSearchText:
 		r = bad("text", "%d bytes; at most %d", len(f.Text), maxSearchText)
@@ -148,6 +154,10 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
 	}
 	switch {
+	case s.review != nil:
+		s.b.ItemReviews(from, func(r *boardpb.ItemReview) bool {
+			return strings.HasPrefix(r.Key, prefix) && (!s.review(r) || item(r.Key, s.b.Lease(r.Key)))
+		})
 	case s.failure != nil, s.Status == "retrying":
 		s.b.TriedItems(from, item)
 	case s.status != 0:

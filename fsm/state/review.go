@@ -96,6 +96,11 @@ func (s *State) UnderReview(board, key string, generation uint64) bool {
 	return isHeld(l) && l.Generation == generation
 }
 
+// ItemReviews calls each for the records from a key on, until it returns false.
+func (b *Board) ItemReviews(from string, each func(*boardpb.ItemReview) bool) {
+	reviewTable.in(b.published).ascend(from, b.at, func(_ string, v *boardpb.ItemReview) bool { return each(v) })
+}
+
 // PutItemReview stages the record of an item's reviews, or drops it if it says nothing.
 func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
 	if v.Key = strings.Clone(v.Key); v.Generation > 0 || v.Offer != nil || len(v.Notes) > 0 {

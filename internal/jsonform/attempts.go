@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -65,6 +66,22 @@ func Attempt(row *wirepb.AttemptRow) Object {
 	o.AddSet("log_gone", row.LogGone)
 	o.AddSet("rejected", row.Rejected)
 	o.AddSet("shares_key", row.SharesKey)
+	return o
+}
+
+// landing says what became of the files that an attempt changed. It is nil for nil.
+func landing(l *wirepb.Landing) Object {
+	if l == nil {
+		return nil
+	}
+	o := Obj("stage", l.Stage, "branch", l.Branch, "generation", l.Generation, "since", Time(l.SinceWallMs))
+	o.AddSet("commit", l.Commit)
+	o.AddSet("files", l.Files)
+	o.AddSet("files_changed", l.FilesChanged)
+	o.AddSet("problem", l.Problem)
+	o.AddSet("ref", l.Ref)
+	o.AddSet("only_on", l.OnlyOn)
+	o.AddSet("command", attempttext.ShowSaved(l))
 	return o
 }
 

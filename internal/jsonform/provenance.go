@@ -3,6 +3,7 @@ package jsonform
 import (
 	"strings"
 
+	"raftboard/internal/attempttext"
 	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
@@ -60,6 +61,11 @@ func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirep
 	o := Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
 	o.AddSet("running", Attempt(answer.GetRunning()))
 	o.AddSet("sums", Sums(answer.GetSums()))
+	o.AddSet("landings", Each(answer.GetLandings(), func(l *wirepb.Landing) Object {
+		row := landing(l)
+		row.AddSet("sent_back", attempttext.Superseded(l, answer))
+		return row
+	}))
 	return o
 }
 

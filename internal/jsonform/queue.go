@@ -45,6 +45,7 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)
+	o.AddSet("landing", landing(item.Landing))
 	return o
 }
 

@@ -82,6 +82,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 		o.AddSet("heartbeat_at", Time(heartbeatWall(row)))
 	}
 	o.AddSet("running", Attempt(row.GetRunning()))
+	o.AddSet("landing", landing(row.GetLanding()))
 	return o
 }
 

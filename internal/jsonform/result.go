@@ -2,6 +2,7 @@ package jsonform
 
 import (
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 )
 
 // Result is the answer to a write.
@@ -64,6 +65,11 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("theirs", r.GetTheirs())
 	o.AddSet("overlap", r.GetOverlap())
 	o.AddSet("missing", r.GetMissing())
+	if attempttext.Offered(r) {
+		if o.Add("offered", true); r.Message == "" {
+			o.Add("message", "offered; "+attempttext.AfterOffer)
+		}
+	}
 	AddRefusal(&o, r)
 	for _, inner := range r.GetResults() {
 		results, _ := o.Get("results").([]Object)

@@ -1,6 +1,6 @@
 // Logs, runs and broken machines, with the command line's worker.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
@@ -10,14 +10,19 @@ import { binary, createToken, nodes, operator } from "./harness.ts";
 import { audit, button, confirm, follow, go, open, PHONE, see } from "./user.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
+const GIT_ENV = { ...process.env, HOME: process.cwd(), GIT_CONFIG_NOSYSTEM: "1", RAFTBOARD_TREES: `${process.cwd()}/trees` };
 
 const card = (page: Page, name: string) => page.locator(".card", { has: page.getByRole("heading", { name, exact: true }) });
 
 /** Runs a script for each item, and returns a function that kills the worker, since SIGTERM would wait for a hung job. */
 async function work(board: string, name: string, script: string, ...flags: string[]) {
   const line = `work claims/** -b ${board} --endpoints ${nodes.map((node) => node.grpc)} --cacert ${process.cwd()}/ca.crt`;
-  const env = { ...process.env, RAFTBOARD_TOKEN: await createToken(name, "--role worker") };
-  const worker = spawn(binary, [...line.split(" "), ...flags, "--", "sh", "-c", script], { env, stdio: "ignore" });
+  const env = { ...GIT_ENV, RAFTBOARD_TOKEN: await createToken(name, "--role worker") };
+  const worker = spawn(binary, [...line.split(" "), ...flags, "--", "sh", "-c", script], {
+    env,
+    stdio: "ignore",
+    cwd: flags.includes("--git") ? "repo" : ".",
+  });
   process.on("exit", () => worker.kill("SIGKILL"));
   worker.unref();
   return async () => worker.kill("SIGKILL") && (await once(worker, "exit"));
@@ -38,6 +43,38 @@ const stopHung = await work(
 );
 
 export function attemptTests() {
+  test("landing: an item shows its commit and files, and one that is held up needs you", async (t) => {
+    execSync("git init -q repo && git -C repo -c user.name=a -c user.email=a@example.com commit --allow-empty -m first", { env: GIT_ENV });
+    const board = await newBoard("landing");
+    await board.post(["a"]);
+    t.after(
+      await work(
+        "landing",
+        "coder",
+        `echo $RAFTBOARD_KEY | tee parser.go "${MARKUP}"`,
+        "--git",
+        "agents",
+        "--check",
+        'test ! -e "$HOME/broken"',
+      ),
+    );
+    const page = await open(t, "landing/items?status=done");
+    await see(page, /Landed on agents as [0-9a-f]{12}/);
+    await see(page, MARKUP);
+    writeFileSync("broken", "");
+    await board.post(["b"]);
+    await follow(page, "landing");
+    await see(page, "1 landing item");
+    await go(page, "landing/now");
+    await see(card(page, "Needs you"), "Cannot land on agents yet: the check fails on the tip");
+    await audit(page, "landing-now");
+    await page.setViewportSize(PHONE.viewport);
+    await go(page, "landing/item?key=claims/b");
+    await see(card(page, "Changes"), "git show refs/raftboard/");
+    await see(card(page, "Changes"), MARKUP);
+    await audit(page, "landing-item");
+  });
+
   test("attempts: a log follows its job and the next attempt, stays text, and is bounded", async (t) => {
     const board = await newBoard("logs");
     await board.post(["a"]);

@@ -45,8 +45,8 @@ func queueRoutes() group {
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason?
 			changed_at?:time counts?:Counts`,
 		"Rate":           "count:int per_ms:int",
-		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int",
-		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int",
+		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing",
+		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing",
 	}}
 }
 

@@ -25,8 +25,15 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 	if in.Wait > 0 || in.Since != "" {
 		return nil, badInput("log shows what an item has printed so far, so it takes neither wait nor since")
 	}
-	log, _, err := a.board().Logs(ctx, &wirepb.LogsQuery{Key: in.Log, Generation: in.Generation}, client.ReadOptions{})
-	if err != nil {
+	var log *wirepb.LogsAnswer
+	var why *wirepb.WhyAnswer
+	if err := a.all(func() (err error) {
+		log, _, err = a.board().Logs(ctx, &wirepb.LogsQuery{Key: in.Log, Generation: in.Generation}, client.ReadOptions{})
+		return err
+	}, func() (err error) {
+		why, _, err = a.board().Why(inprocess.Patient(ctx), in.Log, client.ReadOptions{})
+		return err
+	}); err != nil {
 		return nil, err
 	}
 	shown := attempttext.Shown(log)
@@ -41,7 +48,7 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 		rows.add("all attempts together: %s", attempttext.Counts(log.Sums))
 	}
 	out.add("The attempts at %s, the newest first:\n%s", in.Log, modeltext.Fence(rows.String()))
-	if shown == nil {
+	if out = append(out, describeLandings(why)...); shown == nil {
 		return ok("%s\nThe board does not list generation %d.", out, in.Generation)
 	}
 	text, notes := logText(log), attempttext.Caveats(shown)

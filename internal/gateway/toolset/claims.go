@@ -75,6 +75,9 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 		return nil, err
 	}
 	out, items := append(lines{describeCounts(queue)}, own...), append(describeSums(queue), describeRules(queue.GetRules())...)
+	if in.Status == "" && queue.GetCounts().GetDelayed() > 0 {
+		out[0] += heldUpRemark(ctx, b, in.Pattern)
+	}
 	for i, rows := range pages {
 		for _, row := range rows {
 			items.add("%s", describeItem(row, row.Status == boardpb.ItemStatus_ITEM_STATUS_HELD && a.keeps(ctx, row.Lease.Loop)))
@@ -190,6 +193,14 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 	for _, row := range rows {
 		if l := row.Lease; loop == "" || l.Loop == loop {
 			out.add("you hold %s (generation %d), lease: %s", l.Key, l.Generation, lease.HandleOf(b, l))
+			if a.Item == nil { // other sessions of this name must not be told to stop
+				continue
+			}
+			if offered, err := a.hasOffered(ctx, row); err != nil {
+				return nil, err
+			} else if offered {
+				out.add("You have %s", offeredText(l.Key))
+			}
 		}
 	}
 	return out, err
@@ -225,6 +236,7 @@ func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	if l.Retried != nil {
 		line += ", sent back by " + l.Retried.By
 	}
+	line += landingLines(row.Landing, previewBytes)
 	if row.Running != nil && !kept {
 		line += "\n" + indent(describeAttempt(row.Running))
 	}

@@ -138,6 +138,9 @@ func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observa
 	if err != nil {
 		return nil, err
 	}
+	if len(page.items) == 0 && page.running {
+		summary += heldUpRemark(ctx, r.b, in.Pattern)
+	}
 	return page.describe(summary, in), nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/stepkey"
 )
@@ -81,7 +82,9 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		if in.Content != "" {
 			op.Result = jsonString(in.Content)
 		}
-		res, err = a.Loops.Complete(ctx, a.Caller, h, op)
+		if res, err = a.Loops.Complete(ctx, a.Caller, h, op); err == nil && attempttext.Offered(res) {
+			return ok("%s", offeredText(h.Key))
+		}
 		if text = "completed " + h.Key; res.GetResultRef() != "" {
 			text += "; the result is " + res.ResultRef
 		}

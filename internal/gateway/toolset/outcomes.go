@@ -273,7 +273,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += " by " + strings.Join(item.BlockedBy, ", ")
 	}
-	if text == "" {
+	if line += landingLines(item.Landing, room); text == "" {
 		return line
 	}
 	return line + "\n" + indent(startOf(text, room))

@@ -38,6 +38,11 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 	} else if me != record.Owner {
 		return foreignItem(h, "belongs to "+record.Owner+", and you are "+me), nil
 	}
+	if offered, err := a.hasOffered(ctx, row); err != nil {
+		return nil, err
+	} else if offered {
+		return ok("No more work for you: you have %s", offeredText(h.Key))
+	}
 	if slices.ContainsFunc(append(in.Keys, in.Key), func(key string) bool { return key != "" && key != h.Key }) {
 		return nil, badInput("you were started for %s, and can claim nothing else; without key and keys you get that item", h.Key)
 	}

@@ -154,6 +154,20 @@ type Claim = {
   rule?: string;
   time_limit_ms?: number;
   running?: AttemptRow;
+  landing?: Landing;
+};
+type Landing = {
+  stage: string;
+  branch: string;
+  generation: number;
+  since: string;
+  commit?: string;
+  files?: string[];
+  files_changed?: number;
+  problem?: string;
+  only_on?: string;
+  command?: string;
+  sent_back?: boolean;
 };
 type Match = {
   key: string;

@@ -48,7 +48,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 		row := &wirepb.ItemResult{
 			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
-			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation,
+			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
 		}
 		if item.Result != nil && item.Result.Key != l.Key && mayReadKey(b, actor, item.Result.Key) != nil {
 			row.Result, row.ResultWithheld, row.ResultGone = nil, true, true // older clients know only the second mark

@@ -310,7 +310,7 @@ func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirep
 	if refused != nil {
 		return board.Explain(refused)
 	}
-	out := &wirepb.WhyAnswer{Running: runningRow(b, actor, b.Lease(q.Key)), Sums: insight.SumsOf(b, q.Key)}
+	out := &wirepb.WhyAnswer{Running: runningRow(b, actor, b.Lease(q.Key)), Sums: insight.SumsOf(b, q.Key), Landings: landingsOf(b, q.Key)}
 	for _, r := range rows {
 		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
 			Command: r.Command, CommandWording: r.Wording})
@@ -352,7 +352,7 @@ func leases(b *state.Board, actor *boardpb.Actor, q *wirepb.LeasesQuery, answer 
 func leaseRow(b *state.Board, actor *boardpb.Actor, row board.LeaseRow) *wirepb.LeaseRow {
 	out := &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
 		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease),
-		Running: runningRow(b, actor, row.Lease)}
+		Running: runningRow(b, actor, row.Lease), Landing: presentLanding(b, row.Lease)}
 	if out.Status == boardpb.ItemStatus_ITEM_STATUS_READY {
 		hold := b.HoldOn(row.Lease.Key)
 		out.HeldBack, out.Rule = hold.Why, hold.Rule.GetPattern()

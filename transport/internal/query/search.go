@@ -19,7 +19,11 @@ func search(b *state.Board, actor *boardpb.Actor, q *wirepb.SearchQuery, answer 
 			return refused
 		}
 	}
-	found, refused := board.SearchFailures(b, filter, failure)
+	var review func(*boardpb.ItemReview) bool
+	if stages := landingStatuses[q.Status]; stages != nil {
+		review = inStages(b, stages)
+	}
+	found, refused := board.SearchReviewed(b, filter, failure, review)
 	if refused != nil {
 		return refused
 	}

@@ -205,7 +205,10 @@ class AsyncLease(ItemGrant, AsyncGrant):
         cites: Sequence[str] = (),
         idempotency_key: str | None = None,
     ) -> Result:
-        """Mark the item as done, and store the result under its key or under `results_key`."""
+        """Mark the item as done, and store the result under its key or under `results_key`.
+
+        Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
+        """
         body = encode({"result": result} | given(results_key=results_key, cites=cites))
         return await self._finish(
             Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None), "done"

@@ -63,6 +63,11 @@ class Result(Record):
         return self.outcome == "ok"
 
     @property
+    def offered(self) -> bool:
+        """Whether a completion counts only once `work --git` has landed your changes. The program should end now."""
+        return bool(self.json.get("offered"))
+
+    @property
     def overlap(self) -> list[str]:
         """After a conflict in a phase, the keys that both writers changed."""
         return list(self.json.get("overlap", ()))
@@ -142,6 +147,23 @@ class Event(Record):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Landing(Record):
+    """What became of the files that an attempt changed under `work --git`.
+
+    `commit` is on `branch` only if `stage` is "landed". `files` has the first names, and `ref` any saved work.
+    """
+
+    stage: str
+    branch: str
+    commit: str = ""
+    files: list[str] = field(default_factory=list, hash=False)
+    files_changed: int = 0
+    ref: str = ""
+    only_on: str = ""
+    problem: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
 class ItemResult(Record):
     """An item with its result. Only one whose `status` is "done" has a result.
 
@@ -158,6 +180,11 @@ class ItemResult(Record):
     result_withheld: bool = False
     status: str = "done"
     reason: str = ""
+
+    @property
+    def landing(self) -> Landing | None:
+        """The changes of the last attempt, if that ran under `work --git` and was not sent back."""
+        return Landing.parse(self.json["landing"]) if "landing" in self.json else None
 
 
 @dataclass(frozen=True, kw_only=True)

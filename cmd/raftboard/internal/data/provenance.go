@@ -207,7 +207,7 @@ raftboard why claims/later`,
 	return c
 }
 
-// addReported adds rows to the table of why for what the item's jobs have printed and counted.
+// addReported adds rows to the table of why for what the item's jobs have printed, counted and changed.
 func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer) {
 	running := answer.GetRunning()
 	if progress := attempttext.Join(running.GetProgress(), attempttext.Counts(running.GetCounts())); progress != "" {
@@ -222,5 +222,9 @@ func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer)
 	}
 	if len(answer.GetSums()) > 0 {
 		t.Row("counted", "", attempttext.Counts(answer.Sums)+" in all attempts")
+	}
+	for _, l := range answer.GetLandings() {
+		about := attempttext.AttemptOf(l, answer) + " " + attempttext.Landing(l, attempttext.FewFiles)
+		t.Row("changes", "", about, render.Time(l.SinceWallMs), "", attempttext.ShowSaved(l))
 	}
 }

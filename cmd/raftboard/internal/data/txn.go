@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 )
 
@@ -110,6 +111,9 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
 	for i, inner := range r.GetResults() {
 		a.console.WarnUncounted(inner)
+		if attempttext.Offered(inner) {
+			a.console.Warn("offered %s; %s", inner.GetKey(), attempttext.AfterOffer)
+		}
 		table.Row(cli.Num(uint64(i)), inner.GetKey(), cli.Num(inner.GetVersion()), cli.Num(inner.GetGeneration()))
 	}
 	return a.console.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{cli.Num(r.GetRev())}, Table: table})

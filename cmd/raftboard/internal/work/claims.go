@@ -21,6 +21,7 @@ import (
 	"raftboard/internal/attempttext"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/landnote"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -237,6 +238,12 @@ func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern str
 	if n.GetReady()+n.GetDelayed()+n.GetBlocked() > 0 {
 		a.console.Warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
 	}
+	if n.GetReady()+n.GetDelayed() > 0 {
+		found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, a.remote.Reading())
+		if len(found.GetRows()) > 0 {
+			a.console.Suggest("items that cannot land now: $count; {why $key} explains the first", found.Total, found.Rows[0].Key)
+		}
+	}
 	if n.GetCancelled() > 0 {
 		a.console.Warn("cancelled items: %d; --cancelled lists them", n.Cancelled)
 	}
@@ -304,7 +311,8 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
 	}
-	note = joinNotes(note, steeringNote(row, now), partialNote(l), attempttext.Latest(row.GetRunning()))
+	note = joinNotes(note, steeringNote(row, now), partialNote(l), attempttext.Landing(row.GetLanding(), attempttext.FewFiles),
+		attempttext.Latest(row.GetRunning()))
 	ageText := ""
 	if age > 0 || word.Text == "held" {
 		ageText = render.Duration(max(age, 0))

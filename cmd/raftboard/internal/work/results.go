@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -276,6 +277,10 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	}
 	if r.flags.all {
 		cells = append(cells, item.Status.Word(), reasonOf(item))
+	}
+	if item.Landing != nil { // a stream may have printed its header already, so the cell explains itself
+		r.table.Columns = append(r.table.Columns[:len(cells)], render.Column{Head: "CHANGES"})
+		cells = append(cells, attempttext.Landing(item.Landing, attempttext.FewFiles))
 	}
 	return r.add(nil, item.Key, cells...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
@@ -23,7 +24,15 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		if err := sheet.printHeader(); err != nil {
 			return err
 		}
-		show = sheet.print
+		warn := sync.OnceFunc(func() {
+			a.console.Warn("note: with --follow, CSV has no columns for commits and changed files; -o jsonl has them")
+		})
+		show = func(item *wirepb.ItemResult) error {
+			if item.Landing != nil {
+				warn()
+			}
+			return sheet.print(item)
+		}
 	}
 	onBoard := 0 // counted first, because an item that is removed later is still printed
 	if f.count > 0 || f.untilEmpty {

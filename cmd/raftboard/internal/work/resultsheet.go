@@ -12,6 +12,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
+	"raftboard/internal/landnote"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -87,6 +89,7 @@ type resultSheet struct {
 	out             *render.Printer
 	flags           resultFlags
 	inputs, results valueColumns
+	landings        bool // some item has one
 }
 
 func newResultSheet(out *render.Printer, f resultFlags) *resultSheet {
@@ -96,6 +99,7 @@ func newResultSheet(out *render.Printer, f resultFlags) *resultSheet {
 }
 
 func (s *resultSheet) learn(item *wirepb.ItemResult) error {
+	s.landings = s.landings || item.Landing != nil
 	return cmp.Or(s.inputs.learn(item.Key, item.Input), s.results.learn(item.Key, item.Result))
 }
 
@@ -111,6 +115,9 @@ func (s *resultSheet) printHeader() error {
 	last := []string{"worker", "attempts", "done_at", "work_ms", "gone"}
 	if s.flags.all {
 		last = append([]string{"status", "reason"}, last...)
+	}
+	if s.landings {
+		last = append(last, "landing", "branch", "commit", "files_changed", "files", "saved_ref", "held_up_by")
 	}
 	taken := map[string]bool{"": true, "key": true}
 	for _, name := range slices.Concat(s.inputs.whole(), s.results.whole(), last) {
@@ -143,7 +150,24 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 	if isDone(item) {
 		took = fmt.Sprint(item.WorkMs)
 	}
-	return s.out.CSVRow(append(row, render.CSVText(item.Worker), fmt.Sprint(item.Attempts), render.Time(item.DoneWallMs), took, strings.Join(gone, " ")))
+	row = append(row, render.CSVText(item.Worker), fmt.Sprint(item.Attempts), render.Time(item.DoneWallMs), took, strings.Join(gone, " "))
+	if s.landings {
+		row = append(row, landingCells(item.Landing)...)
+	}
+	return s.out.CSVRow(row)
+}
+
+// landingCells name only a commit that has landed, so that the column can go to Git as it is.
+func landingCells(l *wirepb.Landing) []string {
+	commit, count := "", ""
+	if l.GetStage() == landnote.Landed {
+		commit = l.Commit
+	}
+	if l != nil {
+		count = fmt.Sprint(l.FilesChanged)
+	}
+	return []string{l.GetStage(), render.CSVText(l.GetBranch()), commit, count, render.CSVText(attempttext.Files(l, len(l.GetFiles()))),
+		l.GetRef(), render.CSVText(l.GetProblem())}
 }
 
 // eachField visits the members of a JSON object in their order. It ignores any other value.

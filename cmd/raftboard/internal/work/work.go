@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/concurrent"
 )
 
@@ -396,6 +397,9 @@ func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) 
 	}
 	if r.GetKey() == "" {
 		r.Key = key
+	}
+	if attempttext.Offered(r) {
+		return a.console.PrintResult(r, "offered "+key+"; "+attempttext.AfterOffer)
 	}
 	text := fmt.Sprintf("%s %s  generation %d  rev %d", did, key, r.GetGeneration(), r.GetRev())
 	if r.GetResultRef() != "" {

@@ -2,12 +2,22 @@
 import { itemActions } from "./actions/buttons.js";
 import { lastWords, silence } from "./attempts.js";
 import { duration, exactDuration, plural, visible } from "./format.js";
+import { landingNote, waitsToLand } from "./landing.js";
 import { lastLine, previewOf } from "./previews.js";
 import { href } from "./route.js";
 import { age, badge, html, refLink } from "./widgets.js";
 
+/** @param {Claim} [claim] */
+const isHeldUp = (claim) => claim?.landing?.stage === "held_up";
+
+/** What the last attempt does, or what became of its changes. @param {Claim} [claim] */
+export const jobNotes = (claim) => [
+  landingNote(claim?.landing),
+  !waitsToLand(claim) && [lastWords(claim?.running), silence(claim?.running)],
+];
+
 /** @param {Match} match */
-export const statusBadge = ({ claim, stalled }) => claim && badge(stalled ? "stalled" : claim.status);
+export const statusBadge = ({ claim, stalled }) => claim && badge(stalled ? "stalled" : isHeldUp(claim) ? "held_up" : claim.status);
 
 /** @param {Match} match */
 export const holderLink = ({ claim }) =>
@@ -73,13 +83,13 @@ function state(match) {
 
 /** @param {Match} match */
 function details(match) {
-  const { status, retried, ended_at, running, for: assignee } = match.claim ?? {};
+  const { status, retried, ended_at, for: assignee } = match.claim ?? {};
   const notes = [
     status === "done" && html`Completed by ${holderLink(match)} ${age(ended_at)}`,
     status !== "done" && assignee && html`Assigned to <bdi>${assignee}</bdi>`,
     retried && html`Retried by ${retried.by}${retried.note && html`: <bdi>${visible(retried.note)}</bdi>`}`,
   ];
-  return html`<span class="clamp">${state(match)}</span>${lastWords(running)}${silence(running)}${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;
+  return html`<span class="clamp">${state(match)}</span>${jobNotes(match.claim)}${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;
 }
 
 /** A key may be a hash, so its input stands below it. @param {Match} match */

@@ -11,9 +11,9 @@ export const html = htm.bind(h);
 export const focusHeading = () => document.querySelector("h1")?.focus();
 
 const TONES = Object.entries({
-  good: "done complete completed phase_complete healthy leader valid",
-  busy: "held working open claim reclaim in_progress phase_lock lock unread",
-  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged",
+  good: "done complete completed phase_complete healthy leader valid landed",
+  busy: "held working open claim reclaim in_progress phase_lock lock unread checking",
+  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged held_up abandoned",
   bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question backs_off",
   pending: "blocked",
   withdrawn: "cancelled cancel revoked",
@@ -156,7 +156,7 @@ export function filters(fields, reset) {
 
 /** Links that set one parameter. @param {string} name @param {string[]} values @param {string} current */
 export const tabs = (name, values, current = "", unset = "all") => html`<nav class="tabs" aria-label=${name}>
-  ${values.map((value) => html`<a href=${hrefWith({ [name]: value })} aria-current=${value === current}>${value || unset}</a>`)}
+  ${values.map((value) => html`<a href=${hrefWith({ [name]: value })} aria-current=${value === current}>${value.replaceAll("_", " ") || unset}</a>`)}
 </nav>`;
 
 /** @param {string} label @param {string[]} values @param {string} current @param {(value: string) => unknown} choose */

@@ -5,6 +5,7 @@ import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claim
 import { Dependencies } from "../dependencies.js";
 import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
 import { duration, exactDuration, number, shortRef, visible } from "../format.js";
+import { changesCard, waitsToLand } from "../landing.js";
 import { useChanges, useLive, useSession } from "../live.js";
 import { useAttempts } from "../log.js";
 import { previewOf } from "../previews.js";
@@ -39,7 +40,7 @@ export const whyList = (rows) =>
 
 /** @param {Get} get @param {string} key */
 async function loadState(get, key) {
-  /** @type {[{rows: Why[]}, Matches]} */
+  /** @type {[{rows: Why[], landings?: Landing[]}, Matches]} */
   const [why, found] = await Promise.all([get(`why/${key}`), get("search", { pattern: key })]);
   let match = found.matches.at(0);
   if (!match && why.rows.some((row) => ["held", "parked", "cancelled", "done"].includes(row.what))) {
@@ -49,7 +50,7 @@ async function loadState(get, key) {
     match = { key, claim: claims[0] };
   }
   // Readers and attempts have cards of their own.
-  return { why: why.rows.filter((row) => !["read", "before", "runs"].includes(row.what)), match };
+  return { why: why.rows.filter((row) => !["read", "before", "runs"].includes(row.what)), landings: why.landings, match };
 }
 
 const NAMES_SHOWN = 5;
@@ -81,7 +82,7 @@ function summary(match) {
         Holder: holderLink(match),
         Host: place(claim?.running?.process),
         "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
-        Job: silence(claim?.running),
+        Job: !waitsToLand(claim) && silence(claim?.running),
         Progress: visible(claim?.running?.progress),
         Lease: leaseLeft(match),
         "Time limit": claim?.time_limit_ms && exactDuration(claim.time_limit_ms),
@@ -195,8 +196,9 @@ export function Item() {
   });
   return show(
     state,
-    ({ why, match }) => html`
+    ({ why, landings, match }) => html`
     ${match && summary(match)}
+    ${changesCard(landings)}
     ${log}
     ${match?.claim && h(Dependencies, { key, name: key })}
     <div class="columns">

@@ -2,12 +2,13 @@ import { bulkActions } from "../actions/buttons.js";
 import { postAction } from "../actions/post.js";
 import { ITEM_COLUMNS, reasonOf } from "../claims.js";
 import { plural, visible } from "../format.js";
-import { useLive, useSession } from "../live.js";
+import { knowsAttempts, useLive, useSession } from "../live.js";
 import { searchWithPreviews } from "../previews.js";
 import { hrefWith } from "../route.js";
 import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
 
 const STATUS_TABS = ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "cancelled", "done"];
+const LANDING_TABS = ["landing", "held_up"];
 
 /** A link must not be able to put other words on a group, so the reason comes from one of its items. @param {Match} [example] */
 const groupNotice = (example) => html`<div class="notice plain banner">
@@ -16,11 +17,14 @@ const groupNotice = (example) => html`<div class="notice plain banner">
 </div>`;
 
 export function Items() {
-  const { params, scope, counts } = useSession();
+  const session = useSession();
+  const { params, scope, counts } = session;
   const { status, text, holder, failure, after, pattern = scope } = params;
   const filter = { status, text, holder, failure, pattern };
   // These statuses have an index, and change with time alone. Any other search looks at every key, so it waits for a change.
-  const pace = ["held", "stalled", "delayed"].includes(status) ? {} : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };
+  const pace = ["held", "stalled", "delayed", ...LANDING_TABS].includes(status)
+    ? {}
+    : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };
   /** @type {Loaded<Matches>} */
   const found = useLive((get, previous) => searchWithPreviews(get, { ...filter, after, limit: 50 }, previous), [filter, after], pace);
   const hasQueue = !counts?.without.includes("lease");
@@ -31,13 +35,13 @@ export function Items() {
       ["pattern", "Key pattern", scope ?? "claims/*"],
       ["holder", "Holder", "any"],
     ])}
-    <div class="toolbar">${tabs("status", STATUS_TABS, status, "all keys")}${hasQueue && postAction()}</div>
+    <div class="toolbar">${tabs("status", STATUS_TABS.concat(knowsAttempts(session) ? LANDING_TABS : []), status, "all keys")}${hasQueue && postAction()}</div>
     ${failure && groupNotice(example)}
     ${show(found, ({ matches, total, next }) =>
       card(
-        plural(total, status ? `${visible(status)} item` : "key"),
+        plural(total, status ? `${visible(status).replace("_", "-")} item` : "key"),
         [table(matches, (m) => m.key, ITEM_COLUMNS, "Nothing matches."), pager("after", after, next)],
-        total > 0 && hasQueue && bulkActions(filter, failure && `like ${reasonOf(example?.claim)}`),
+        total > 0 && hasQueue && !LANDING_TABS.includes(status) && bulkActions(filter, failure && `like ${reasonOf(example?.claim)}`),
       ),
     )}`;
 }

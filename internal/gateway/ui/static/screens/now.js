@@ -1,9 +1,10 @@
 import { bulkRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
-import { isQuiet, lastWords, place, silence } from "../attempts.js";
-import { holderLink, ITEM_COLUMNS, keyAndInput } from "../claims.js";
+import { isQuiet, place } from "../attempts.js";
+import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, number, plural } from "../format.js";
+import { waitsToLand } from "../landing.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
 import { Plots } from "../plots.js";
 import { processesOf, processTable } from "../processes.js";
@@ -30,8 +31,13 @@ async function loadItems(get, { counts, scope }) {
       : get("search", { pattern: scope, status, limit, count: true, previews: true, oldest_first: status !== "parked" }).catch(
           ifNoQueue(none),
         );
-  const [stalled, parked, held] = await Promise.all([find("stalled", NEEDS_SHOWN), find("parked", NEEDS_SHOWN), find("held", HELD_SHOWN)]);
-  return { stalled, parked, held };
+  const [stalled, parked, held, heldUp] = await Promise.all([
+    find("stalled", NEEDS_SHOWN),
+    find("parked", NEEDS_SHOWN),
+    find("held", HELD_SHOWN),
+    find("held_up", NEEDS_SHOWN),
+  ]);
+  return { stalled, parked, held, heldUp };
 }
 
 /** The shortest window spares the node a walk through its events. @param {Get} get @param {string} [pattern] */
@@ -44,16 +50,17 @@ async function loadBackingOff(get, pattern) {
 /** @param {string} status @param {Matches} found */
 const linkToAll = (status, found) =>
   found.total > found.matches.length &&
-  html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status} items</a>
+  html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Session} session */
-function needsYou({ stalled, parked, held }, conflicts, backingOff, { cluster, counts, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Session} session */
+function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, { cluster, counts, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
-  const quiet = held.matches.filter((m) => !m.stalled && isQuiet(m.claim?.running, counts));
-  const count = asked + quiet.length + stalled.total + parked.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
+  const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
+  const count =
+    asked + quiet.length + stalled.total + parked.total + heldUp.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
   const body = html`<div class="needs">
     ${show(questions, (page) => [
       h(QuestionList, { page }),
@@ -70,7 +77,7 @@ function needsYou({ stalled, parked, held }, conflicts, backingOff, { cluster, c
       rows.length > NEEDS_SHOWN &&
         html`<footer><a href=${href("workers")}>Show all ${number(rows.length)} workers that back off</a></footer>`,
     ])}
-    ${groups.map(([status, found]) => [table(found.matches, (m) => m.key, ITEM_COLUMNS), linkToAll(status, found)])}
+    ${Object.entries({ held_up: heldUp, stalled, parked }).map(([status, found]) => [table(found.matches, (m) => m.key, ITEM_COLUMNS), linkToAll(status, found)])}
     ${table(quiet.slice(0, NEEDS_SHOWN), (m) => m.key, ITEM_COLUMNS)}
     ${quiet.length > NEEDS_SHOWN && empty(`Held, below, has ${plural(quiet.length - NEEDS_SHOWN, "more quiet job")}.`)}
     ${conflictTable(conflicts.slice(0, NEEDS_SHOWN))}
@@ -103,7 +110,7 @@ const heldItems = (held) =>
               claim && claim.attempts > 1 && html`<small class="below">attempt ${claim.attempts}</small>`,
             ],
           ],
-          ["Progress and last line", ({ claim }) => [lastWords(claim?.running), silence(claim?.running)], "name reach"],
+          ["Progress and last line", ({ claim }) => jobNotes(claim), "name reach"],
           ["Action", itemActions, "action"],
         ],
         html`Nobody holds an item. <a href=${href("connect")}>Connect a worker.</a>`,

@@ -1,0 +1,62 @@
+package toolset
+
+import (
+	"context"
+	"fmt"
+
+	"raftboard/client"
+	"raftboard/internal/attempttext"
+	"raftboard/internal/landnote"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+// landingLines go below an item or an attempt in a fence, and are "" for nil. More room names more files.
+func landingLines(l *wirepb.Landing, room int) string {
+	if l == nil {
+		return ""
+	}
+	const bytesPerFile = 50
+	text := startWithin(attempttext.Landing(l, room/bytesPerFile), max(room, attemptBytes))
+	if command := attempttext.ShowSaved(l); command != "" {
+		text += "\nto see the work: " + command
+	}
+	return "\n" + indent(text)
+}
+
+// describeLandings lists what became of the changes of each attempt, as far as that fits beside a log.
+func describeLandings(why *wirepb.WhyAnswer) (out lines) {
+	var rows lines
+	for i, l := range why.GetLandings() {
+		if len(rows.String()) > logBytes/2 {
+			rows.add("and %s", counted(uint64(len(why.Landings)-i), "earlier attempt"))
+			break
+		}
+		rows.add("- %s%s", attempttext.AttemptOf(l, why), landingLines(l, previewBytes))
+	}
+	if len(rows) > 0 {
+		out.add("Their changes:\n%s", modeltext.Fence(rows.String()))
+	}
+	return out
+}
+
+// heldUpRemark goes behind counts, or a lead would wait for ever for items that only look delayed.
+// It is "" if the node cannot tell, as an older one cannot.
+func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
+	found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, client.ReadOptions{})
+	if len(found.GetRows()) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\n%s cannot land now. To see why, call bb_claims with keys [%q].", counted(found.Total, "item"), found.Rows[0].Key)
+}
+
+func offeredText(key string) string { return "offered " + key + "; " + attempttext.AfterOffer + "." }
+
+// hasOffered tells whether a held item only waits for its agent to stop. A node that shows a landing knows the query.
+func (a *Agent) hasOffered(ctx context.Context, row *wirepb.LeaseRow) (bool, error) {
+	if row.Landing == nil {
+		return false, nil
+	}
+	answer, _, err := a.board().Review(ctx, &wirepb.ReviewQuery{Key: row.Lease.Key}, client.ReadOptions{})
+	return answer.GetReview().GetOffer() != nil && answer.Review.Generation == row.Lease.Generation, err
+}

@@ -1,0 +1,120 @@
+package query
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/landnote"
+	wirepb "raftboard/transport/pb"
+)
+
+// Each pattern is a constant: what a note may name. People paste these into a shell.
+var (
+	commitForm = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})?$`)
+	refForm    = regexp.MustCompile(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
+)
+
+// landingsOf describes the attempts at an item that have a note, the newest first.
+func landingsOf(b *state.Board, key string) (all []*wirepb.Landing) {
+	for _, stored := range b.ItemReview(key).GetNotes() {
+		if landing := landingOf(b.Lease(key), stored); landing != nil {
+			all = append(all, landing)
+		}
+	}
+	return all
+}
+
+// presentLanding is that of an item's last attempt, unless its result was sent back.
+func presentLanding(b *state.Board, l *boardpb.Lease) *wirepb.Landing {
+	notes := b.ItemReview(l.GetKey()).GetNotes()
+	if len(notes) == 0 || !isLastAttempt(l, notes[0].Generation) ||
+		completed(l, notes[0].Generation) != (l.State == boardpb.LeaseState_LEASE_STATE_DONE) {
+		return nil
+	}
+	return landingOf(l, notes[0])
+}
+
+// isLastAttempt allows for endings that raise the generation without a grant.
+func isLastAttempt(l *boardpb.Lease, generation uint64) bool {
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
+		return l.Generation == generation
+	}
+	return len(l.GetPrevious()) > 0 && l.Previous[0].Generation == generation
+}
+
+func completed(l *boardpb.Lease, generation uint64) bool {
+	return slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool {
+		return p.Generation == generation && p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
+	})
+}
+
+// landingOf is nil for a note that work --git would not have written. Any holder may store any JSON.
+func landingOf(l *boardpb.Lease, stored *boardpb.ReviewNote) *wirepb.Landing {
+	const maxFiles, maxName, maxProblem, maxRef = 100, 256, 1024, 2048
+	var note landnote.Note
+	if json.Unmarshal(stored.Note, &note) != nil || note.Branch == "" || !commitForm.MatchString(note.Commit) ||
+		len(note.Ref) > maxRef || !refForm.MatchString(note.Ref) {
+		return nil
+	}
+	out := &wirepb.Landing{Branch: oneLine([]byte(note.Branch), maxName), Stage: stageOf(l, stored.Generation, note),
+		Files: note.Files[:min(len(note.Files), maxFiles)], FilesChanged: max(note.FilesChanged, uint32(len(note.Files))),
+		Generation: stored.Generation, SinceWallMs: stored.WallMs}
+	switch out.Stage {
+	case "":
+		return nil
+	case landnote.Unchanged:
+		out.Files, out.FilesChanged = nil, 0
+	case landnote.Landed:
+		out.Commit = note.Commit
+	case landnote.Abandoned:
+		out.Ref = note.Ref
+	case landnote.HeldUp:
+		out.Problem = oneLine([]byte(note.Problem), maxProblem)
+		fallthrough
+	case landnote.Saved:
+		if hasSavedWork(note) {
+			out.Commit, out.Ref, out.OnlyOn = note.Commit, note.Ref, oneLine([]byte(note.OnlyOn), maxName)
+		}
+	}
+	return out
+}
+
+func hasSavedWork(note landnote.Note) bool { return note.Commit != "" && note.Ref != "" }
+
+// stageOf corrects the stage of a note by what became of its attempt. It is "" if there is nothing true to show.
+func stageOf(l *boardpb.Lease, generation uint64, note landnote.Note) string {
+	underWay := slices.Contains([]string{landnote.Working, landnote.Waiting, landnote.Checking, landnote.HeldUp}, note.Stage)
+	last := isLastAttempt(l, generation)
+	postponed := l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE && l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED
+	switch {
+	case note.Stage == landnote.Unchanged,
+		note.Stage == landnote.Landed && note.Commit != "" && completed(l, generation),
+		note.Stage == landnote.HeldUp && last && postponed,
+		underWay && last && l.State == boardpb.LeaseState_LEASE_STATE_HELD:
+		return note.Stage
+	case (note.Stage == landnote.Saved || note.Stage == landnote.HeldUp) && hasSavedWork(note):
+		return landnote.Saved
+	case underWay && note.Ref != "":
+		return landnote.Abandoned
+	}
+	return ""
+}
+
+// landingStatuses is a constant: the stages that a search finds under each of these statuses.
+var landingStatuses = map[string][]string{
+	"landing": {landnote.Waiting, landnote.Checking, landnote.HeldUp},
+	"held_up": {landnote.HeldUp},
+}
+
+// inStages looks at the bytes first, because a dashboard asks this of all done items once a second.
+func inStages(b *state.Board, stages []string) func(*boardpb.ItemReview) bool {
+	return func(r *boardpb.ItemReview) bool {
+		return len(r.Notes) > 0 && slices.ContainsFunc(stages, func(stage string) bool {
+			return bytes.Contains(r.Notes[0].Note, []byte(stage)) && presentLanding(b, b.Lease(r.Key)).GetStage() == stage
+		})
+	}
+}
