@@ -142,7 +142,7 @@ func mayImport() map[string][]string {
 
 		"fsm/internal/attempts":        {"fsm/pb", "fsm/state", "internal/logtail"},
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board"},
-		"internal/gateway/gatewaytest": {"client", "transport"},
+		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
 		"deploy/localcluster": {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it

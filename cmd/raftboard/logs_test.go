@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/transport/clustertest"
 )
 
@@ -144,5 +145,16 @@ func TestLogsAndResultsAreAwaitedThroughAnOutageAndARetry(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		j.ok(held.Complete(j.Context(), []byte("42"), ""))
 		readers.Wait()
+	})
+}
+
+func TestAUserFindsWhatCannotLand(t *testing.T) {
+	withRemoteJobs(t, func(j remoteJobs) {
+		held := j.claim("claims/a")
+		gatewaytest.Review(j.T, held, boardpb.ReviewStep_REVIEW_STEP_BEGIN, `{"branch":"main","stage":"held_up","problem":"the remote is down"}`)
+		j.run(0, "claims", "held .*cannot land on main yet: the remote is down$")
+		j.ok(held.Release(j.Context()))
+		j.run(0, "claims", "items that cannot land now: 1; raftboard why .*claims/a")
+		j.run(0, "why claims/a", "generation 1 cannot land on main yet: the remote is down")
 	})
 }

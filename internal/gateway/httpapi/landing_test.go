@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/internal/gateway/lease"
+	"raftboard/transport/clustertest"
 )
 
 const (
@@ -82,7 +83,7 @@ func TestOnlyThePresentResultShowsACommit(t *testing.T) {
 
 func TestAnItemWaitsToLandOnlyWhileItCan(t *testing.T) {
 	t.Parallel()
-	run(t, func(_ *testing.T, c *session) {
+	runCluster(t, clustertest.Options{Nodes: 1}, func(_ *testing.T, c *session) {
 		wantFound := func(landing, heldUp int) {
 			c.t.Helper()
 			for status, n := range map[string]int{"landing": landing, "held_up": heldUp, "landing&pattern=claims/b": 0, "landing&oldest_first": landing} {
@@ -105,6 +106,7 @@ func TestAnItemWaitsToLandOnlyWhileItCan(t *testing.T) {
 		wantFound(0, 0)
 		c.wantLanding("unfinished", `{"stage":"abandoned","command":"git fetch origin refs/raftboard/x/work/claims,a@1 && git show FETCH_HEAD"}`)
 
+		c.gitAttempt("claims/a", "held_up", savedWork).end("release", `{}`)
 		c.gitAttempt("claims/a", "held_up", savedWork+`,"problem":"no\n\u001b[1mway","only_on":"h"`).end("release", `{"retry_after_ms":1000}`)
 		wantFound(1, 1)
 		time.Sleep(time.Minute)

@@ -25,7 +25,8 @@ func landingsOf(b *state.Board, key string) (all []*wirepb.Landing) {
 			all = append(all, landing)
 		}
 	}
-	return all
+	// An item that is postponed hands the same work from attempt to attempt.
+	return slices.CompactFunc(all, func(x, y *wirepb.Landing) bool { return x.Ref != "" && x.Ref == y.Ref && x.Commit == y.Commit })
 }
 
 // presentLanding is that of an item's last attempt, unless its result was sent back.

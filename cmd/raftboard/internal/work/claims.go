@@ -230,19 +230,20 @@ func countsLine(counts map[string]int) string {
 // mentionUnclaimed keeps a table without claims from reading as a board without work. It is only a
 // remark, so it stays silent if a node cannot count, as those of feature level 1 may not.
 func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
+	heldUp := concurrent.Start(func() *wirepb.SearchAnswer {
+		found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, a.remote.Reading())
+		return found
+	})
 	answer, _, err := b.Queue(ctx, cmp.Or(pattern, "**"), a.remote.Reading())
-	n := answer.GetCounts()
+	n, found := answer.GetCounts(), heldUp()
 	if err != nil {
 		return
 	}
 	if n.GetReady()+n.GetDelayed()+n.GetBlocked() > 0 {
 		a.console.Warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
 	}
-	if n.GetReady()+n.GetDelayed() > 0 {
-		found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, a.remote.Reading())
-		if len(found.GetRows()) > 0 {
-			a.console.Suggest("items that cannot land now: $count; {why $key} explains the first", found.Total, found.Rows[0].Key)
-		}
+	if len(found.GetRows()) > 0 {
+		a.console.Suggest("items that cannot land now: $count; {why $key} explains the first", found.Total, found.Rows[0].Key)
 	}
 	if n.GetCancelled() > 0 {
 		a.console.Warn("cancelled items: %d; --cancelled lists them", n.Cancelled)
