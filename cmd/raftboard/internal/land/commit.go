@@ -48,32 +48,6 @@ func (a *attempt) commit(ctx context.Context) error {
 	return t.writeRecord()
 }
 
-// rewind detaches HEAD at the commit that the command's work builds on, and leaves the files. If the command went to an
-// older commit, that is the base, or its work would undo what has landed since.
-func (a *attempt) rewind(ctx context.Context) (base, messages string, err error) {
-	t := a.tree
-	if exists(t.own("rebase-merge")) || exists(t.own("rebase-apply")) {
-		return "", "", errors.New("the command has left a rebase unfinished")
-	}
-	visited := strings.Split(t.git.value(ctx, "log", "--walk-reflogs", "--format=%H %gs", "HEAD", "--"), "\n")
-	head := t.git.commitOf(ctx, "HEAD")
-	for _, entry := range visited {
-		if commit, how, _ := strings.Cut(entry, " "); head == t.Start && strings.HasPrefix(how, "commit") {
-			if branch := t.git.value(ctx, "for-each-ref", "--count=1", "--format=%(refname:short)", "--points-at", commit, "refs/heads"); branch != "" {
-				return "", "", fmt.Errorf("the command has committed on the branch %s and left it; only what is checked out at the end lands", branch)
-			}
-		}
-	}
-	if base = t.Start; head != base {
-		v, _ := a.look(ctx) // it may have pulled; without an answer, that part of its work merges as a repeat
-		if base = t.git.value(ctx, "merge-base", "HEAD", t.Start, cmp.Or(v.head, t.Start)); base == "" {
-			return "", "", errors.New("the command has switched to a branch that shares no history with " + a.Name)
-		}
-		messages = t.git.value(ctx, "log", "--reverse", "--no-merges", "--max-count=50", "--format=%B", base+"..HEAD", "--")
-	}
-	return base, messages, t.git.do(ctx, "update-ref", "--no-deref", "HEAD", base)
-}
-
 func (t *tree) commitWithHooks(ctx context.Context, base, message string, work []change) (string, error) {
 	commit := func() error {
 		return t.git.reading(message).do(ctx, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")

@@ -47,7 +47,7 @@ func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
 	if err := t.reclaim(); err != nil {
 		return "", err
 	}
-	base := cmp.Or(t.git.value(ctx, "merge-base", "HEAD", t.Start), t.Start)
+	base := cmp.Or(t.baseOfWork(ctx, t.Start), t.Start)
 	work, err := t.stage(ctx, base)
 	if err != nil || len(work) == 0 {
 		return "", err

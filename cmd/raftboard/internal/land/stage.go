@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"raftboard/cmd/raftboard/internal/mcpconfig"
 )
 
 // change is one path of a diff. Each side is a mode and an object.
@@ -94,7 +96,8 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	all, err := t.git.changes(ctx, "diff-index", "--cached", base)
 	var entries strings.Builder
 	for _, c := range all {
-		if slices.Contains(t.Settings, c.path) || bySetup[c.path] == c.after {
+		madeByHost := strings.HasSuffix(c.path, mcpconfig.HookFile) && strings.HasPrefix(c.before, "000000 ")
+		if madeByHost || slices.Contains(t.Settings, c.path) || bySetup[c.path] == c.after {
 			fmt.Fprintf(&entries, "%s\t%s\x00", c.before, c.path)
 		} else {
 			work = append(work, c)

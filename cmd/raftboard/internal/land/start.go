@@ -105,7 +105,7 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 		err = b.apply(ctx, b.move(tipPointer, old.stored, asJSON(tip{Commit: v.head, Start: start, Incarnation: b.Board.Incarnation()})))
 		if err == nil && v.refs[startRefs+old.Start] != "" {
 			ref = b.refs() + startRefs + old.Start
-		} else if !errors.Is(err, errTipMoved) { // the board may have taken it
+		} else if !errors.Is(err, errTipMoved) && !isFinal(err) { // the board may have taken it
 			return err
 		}
 	}
