@@ -7,7 +7,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Review reads what [boardpb.Review] and [boardpb.MovePointer] have stored.
+// Review reads what [boardpb.Review] and [boardpb.MovePointer] have stored. They take no revision, so [AtLeast]
+// is refused, and a [Stale] read may miss even this client's own.
 func (b *Board) Review(ctx context.Context, q *wirepb.ReviewQuery, opts ReadOptions) (*wirepb.ReviewAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Review{Review: q}})
 	return resp.GetReview(), at, err
@@ -15,6 +16,7 @@ func (b *Board) Review(ctx context.Context, q *wirepb.ReviewQuery, opts ReadOpti
 
 // CompleteAfter runs some operations and then completes the item, all or nothing. Once that is accepted,
 // [Board.Work] and [Lease.Finish] report the item as done, whatever the work returns.
+// If the operations leave a review open, the result is only offered and the lease goes on.
 func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Done, cites []string) (*boardpb.Result, error) {
 	if err := checkResultSize(done.Result); err != nil {
 		return nil, err
@@ -22,7 +24,7 @@ func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Do
 	op := &boardpb.Complete{Key: l.Key(), Generation: l.Generation(), Result: done.Result, ResultsKey: done.ResultsKey, Cites: cites}
 	l.noteResult(done)
 	res, err := l.loop.Txn(ctx, nil, append(ops[:len(ops):len(ops)], &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: op}}))
-	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK {
+	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK && res.Results[len(ops)].Field != boardpb.FieldOffered {
 		l.elsewhere.Store(new(l.attemptWith(AttemptDone, nil)))
 		l.finish()
 	}

@@ -101,6 +101,21 @@ func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
 				r.must(`loop: %q fail {key: %q generation: %d reason: "the command ended with status 1"}`, loop, got.Key, got.Generation)
 			})
 		},
+		"reviews": func(r budgetRig) {
+			r.do(levelOf(state.Level4))
+			loop := r.must(`loop_open {}`).Loop
+			each(func(i int) {
+				r.must(`loop: %q txn {ops {claim {%s}} ops {review {%[2]s generation: 1 step: REVIEW_STEP_BEGIN note: %[3]q}}
+					ops {complete {%[2]s generation: 1 result: %[3]q cites: "facts/first"}} ops {release {%[2]s generation: 1}}}`,
+					loop, fmt.Sprintf(`key: "claims/%d"`, i), textOf(2049))
+			})
+		},
+		"pointers": func(r budgetRig) {
+			r.do(levelOf(state.Level4))
+			for i := range boardpb.MaxPointers {
+				r.must(`move_pointer {name: "%d" to: "1"}`, i)
+			}
+		},
 		"loops":    func(r budgetRig) { each(func(i int) { r.must(`loop_open {nonce: "%d"}`, i) }) },
 		"messages": func(r budgetRig) { each(func(i int) { r.must(`post {no_parent: true content: "hello %d"}`, i) }) },
 		"boards": func(r budgetRig) {

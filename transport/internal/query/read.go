@@ -72,6 +72,8 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 		return want, refusal.BadField("board", "the list of boards belongs to no board", "leave board empty")
 	case cluster && want.Kind == node.AtLeast:
 		return want, refusal.BadField("consistency", "the list of boards has no rev to wait for", "use linearizable or stale")
+	case request.GetReview() != nil && want.Kind == node.AtLeast:
+		return want, refusal.BadField("consistency", "reviews and pointers have no rev to wait for", "use linearizable or stale")
 	case !cluster && request.Board == "":
 		return want, refusal.BadField("board", "the query names no board", `name one; "default" exists by itself`)
 	}
