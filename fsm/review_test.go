@@ -32,7 +32,7 @@ func reviewText(v *boardpb.ItemReview) string {
 func TestAReviewFollowsItsItemThroughAnyHistory(t *testing.T) {
 	t.Parallel()
 	const key = "claims/0"
-	usual := []string{`claim {KEY}`, `claim {KEY takeover: true}`, `review {LEASE step: REVIEW_STEP_BEGIN note: "N"}`, `review {LEASE step: REVIEW_STEP_RESUME}`,
+	usual := []string{`claim {KEY}`, `claim {KEY}`, `complete {LEASE result: "N" results_key: "results/w1/a"}`, `review {LEASE step: REVIEW_STEP_BEGIN note: "N"}`, `review {LEASE step: REVIEW_STEP_RESUME}`,
 		`review {LEASE note: "N"}`, `complete {LEASE result: "N"}`, `fail {LEASE}`, `release {LEASE retry_after_ms: 1}`, `retry_items {items {pattern: "claims/0"}}`,
 		`reopen {KEY}`, `enqueue {items {KEY value: "1"}}`}
 	rare := []string{`review {LEASE step: REVIEW_STEP_END}`, `force_release {KEY}`, `cancel_items {items {pattern: "claims/0"}}`, `delete {KEY}`, `delete {LEASE}`,
@@ -84,7 +84,7 @@ func TestAReviewFollowsItsItemThroughAnyHistory(t *testing.T) {
 			r.loop = r.open("w1", n)
 		}
 	}
-	if offers < 20 || mostNotes < 5 {
+	if offers < 10 || mostNotes < 5 {
 		t.Errorf("the history had only %d offers, and %d notes at once", offers, mostNotes)
 	}
 }

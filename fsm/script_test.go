@@ -282,6 +282,9 @@ func remembered(r *boardpb.Result) *boardpb.Result {
 	}
 	for _, one := range r.Results {
 		c.Results = append(c.Results, &boardpb.Result{Outcome: one.Outcome, Key: one.Key, Version: one.Version, Generation: one.Generation})
+		if one.Field == boardpb.FieldOffered {
+			c.Results[len(c.Results)-1].Field = one.Field
+		}
 	}
 	return c
 }

@@ -4,6 +4,7 @@ package fsm
 
 import (
 	"bytes"
+	"fmt"
 	"runtime"
 	"strings"
 	"testing"

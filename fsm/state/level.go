@@ -110,6 +110,7 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Lease":          48,
 	"Command":        190,
+	"TxnOp":          16,
 	"Removed":        3,
 	"RemovedGroup":   5,
 	"SnapshotRecord": 75,
