@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -154,32 +155,46 @@ func (a *attempt) runCommand(ctx context.Context) error {
 
 func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	t := a.tree
-	steps := []func(context.Context) error{t.checkOut, t.updateSubmodules, t.copySettings}
-	if a.Setup != "" {
-		steps = append(steps, a.setUp, t.noteSetup)
-	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if t.submodules, err = t.inSubmodules(ctx, showChanges); err != nil || a.note.From == nil {
+	if err := t.checkOut(ctx); err != nil {
 		return nil, err
 	}
-	if conflicts, err = t.applyEarlier(ctx, a.note.From.Commit); err != nil && ctx.Err() == nil {
-		a.note.From = nil // or no attempt could ever start
-		a.prepared.Store(true)
-		err = fmt.Errorf("the earlier work does not apply, so the next attempt starts without it: %w", err)
+	if err := t.updateSubmodules(ctx); err != nil {
+		return nil, err
+	}
+	if a.note.From != nil {
+		if conflicts, err = t.applyEarlier(ctx, a.note.From.Commit); err != nil {
+			a.note.From = nil // or no attempt could ever start
+			a.prepared.Store(true)
+			return nil, fmt.Errorf("the earlier work does not apply, so the next attempt starts without it: %w", err)
+		}
+	}
+	if err = t.copySettings(ctx); err == nil && a.Setup != "" {
+		err = t.watchSetup(ctx, func() error {
+			err := a.setUp(ctx)
+			if err == nil || a.note.From == nil {
+				return err
+			}
+			a.log("%v; the earlier work may be the cause, so the command runs all the same", err)
+			return nil
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	branches, err := t.git.localRefs(ctx, "refs/heads/")
+	if t.Branches = slices.Collect(maps.Keys(branches)); err == nil {
+		t.submodules, err = t.inSubmodules(ctx, showChanges)
 	}
 	return conflicts, err
 }
 
 // takeOver makes ready to land what an earlier attempt has finished.
 func (a *attempt) takeOver(ctx context.Context, commit string, offer *boardpb.Offer) error {
-	err := a.tree.checkOut(ctx)
-	if err == nil && a.Check == "" { // the pre-push hook may need it
-		err = a.setUp(ctx)
+	prepare := a.tree.checkOut
+	if a.Check == "" && a.clone.hasPushHook() {
+		prepare = a.prepareForHook
 	}
+	err := prepare(ctx)
 	if err != nil {
 		return a.putOff(ctx, err)
 	}

@@ -116,21 +116,22 @@ func asJSON(v any) []byte {
 type StoppedError struct {
 	Branch, Cause, NextStep string
 
-	at tip
+	id      string // the same for all workers that meet this stop
+	mayPass bool   // the remote refuses, which may be for a moment
 }
 
 func (e *StoppedError) Error() string {
 	return fmt.Sprintf("landing on %s has stopped, because %s. %s", e.Branch, e.Cause, e.NextStep)
 }
 
-// ask puts one question to a person, however many workers meet the stop.
-func (b *Branch) ask(ctx context.Context, stop *StoppedError) error {
+// ask puts one question to a person, however many workers meet the problem with that id.
+func (b *Branch) ask(ctx context.Context, id, problem string) error {
 	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: askedPointer + b.Name}, client.ReadOptions{})
-	asked, this := got.GetPointer().GetValue(), asJSON(shortHash(string(stop.at.stored), b.Board.Incarnation()))
+	asked, this := got.GetPointer().GetValue(), asJSON(shortHash(id, b.Board.Incarnation()))
 	if err != nil || string(asked) == string(this) {
 		return err
 	}
-	question := &boardpb.Post{To: []string{"human"}, Content: "Please help: " + stop.Error(), Under: &boardpb.Post_NoParent{NoParent: true}}
+	question := &boardpb.Post{To: []string{"human"}, Content: "Please help: " + problem, Under: &boardpb.Post_NoParent{NoParent: true}}
 	if err = b.apply(ctx, b.move(askedPointer, asked, this), &boardpb.TxnOp{Op: &boardpb.TxnOp_Post{Post: question}}); errors.Is(err, errTipMoved) {
 		return nil
 	}

@@ -26,7 +26,8 @@ type Options struct {
 	Setup, Check string // lines of shell
 	TimeLimit    time.Duration
 	Board        *client.Board
-	Worker       string // the author of commits, if Git knows none
+	Worker       string   // the author of commits, if Git knows none
+	OwnEnv       []string // of hooks and of the setup, outside an attempt
 	Guard        *job.Guard
 	Mask         job.Mask
 	Warn         func(string)
@@ -131,7 +132,7 @@ func (b *Branch) warn(ctx context.Context, problem error) {
 	}
 	b.mu.Unlock()
 	if stop, is := errors.AsType[*StoppedError](problem); is {
-		if err := b.ask(ctx, stop); err != nil {
+		if err := b.ask(ctx, stop.id, text); err != nil {
 			b.warn(ctx, fmt.Errorf("the board did not take the question to a person: %w", err))
 		}
 	}
@@ -172,10 +173,10 @@ func (b *Branch) Watch(ctx context.Context) {
 			if time.Since(swept) < sweepEvery {
 				continue
 			}
+			swept = time.Now()
 			_ = b.clone.do(ctx, "gc", "--auto", "--quiet") // the other commands leave that out, so as not to hold up the line
 		}
 		b.sweep(ctx)
-		swept = time.Now()
 	}
 }
 
@@ -187,8 +188,8 @@ func (b *Branch) Finish(ctx context.Context) error {
 			b.sweep(ctx)
 			return nil
 		}
-		if stop, is := errors.AsType[*StoppedError](err); is {
-			b.warn(ctx, b.ask(ctx, stop))
+		if stop, is := errors.AsType[*StoppedError](err); is && !stop.mayPass {
+			b.warn(ctx, b.ask(ctx, stop.id, stop.Error()))
 			return err
 		}
 		if isFinal(err) {

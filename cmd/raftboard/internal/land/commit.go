@@ -36,11 +36,18 @@ func (a *attempt) commit(ctx context.Context) error {
 	if err == nil {
 		err = a.checkSubmodules(ctx, work)
 	}
-	if err != nil || len(work) == 0 {
+	if len(t.leftOut) > 0 {
+		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
+	}
+	if err != nil {
 		return err
+	}
+	if len(work) == 0 {
+		return t.findStranded(ctx)
 	}
 	if err = t.checkMarkers(ctx, base); err == nil {
 		t.Commit, err = t.commitWithHooks(ctx, base, message(a.Mask(cmp.Or(messages, titleOf(a.Input))), a.id), work)
+		t.Refused = statusOf(err) == 1
 	}
 	if err != nil {
 		return mendable{err}
@@ -100,7 +107,7 @@ func countMarkers(text string, size int) (n int) {
 	return n
 }
 
-const showChanges = "git status --porcelain && git diff HEAD"
+const showChanges = "git add --intent-to-add . && git diff HEAD"
 
 // checkSubmodules refuses work that would be missing from the branch, because it is in another repository.
 func (a *attempt) checkSubmodules(ctx context.Context, work []change) error {

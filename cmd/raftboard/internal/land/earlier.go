@@ -41,7 +41,7 @@ func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 
 // taskHash changes with anything that the command is told to do.
 func (a *attempt) taskHash() string {
-	parts := []string{string(a.Input), a.Lease.Retried().GetBy(), a.Lease.Retried().GetNote()}
+	parts := []string{string(a.Input), a.Lease.Retried().GetNote()}
 	for _, need := range a.Lease.Needs() {
 		parts = append(parts, need.Key, need.ResultRef)
 	}
@@ -68,7 +68,7 @@ func (a *attempt) fetchEarlier(ctx context.Context) error {
 
 // rules tells an agent how its work lands.
 func (a *attempt) rules(conflicts []string) string {
-	text := "Your working directory is a Git work tree of your own, which has the changes of all done items. Change files only there. " +
+	text := "Your working directory is a Git work tree of your own, which has the changes of the items that were done when you began. Change files only there. " +
 		"After you complete the item and end your turn, the worker commits what you left and merges it. Do not push, stash or switch branches.\n"
 	if a.Check != "" {
 		text += "Your changes are merged only if this command passes: " + a.Mask(a.Check) + "\n"
@@ -77,7 +77,8 @@ func (a *attempt) rules(conflicts []string) string {
 		text += "The files already have the work of an earlier attempt, which `git diff HEAD` shows. Go on from it, and mend what made it fail.\n"
 	}
 	if len(conflicts) > 0 {
-		text += fmt.Sprintf("That work conflicts with newer changes in these files. Keep the intent of both sides, and leave no conflict markers.\n%s\n",
+		text += fmt.Sprintf("That work conflicts with newer changes in these files. Keep the intent of both sides, and leave no conflict markers. "+
+			"A binary or deleted file has none; the earlier version is in the commit %s.\n%s\n", short(a.note.From.Commit),
 			modeltext.Fence(someOf(conflicts)))
 	}
 	return text

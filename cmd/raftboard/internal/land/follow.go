@@ -103,8 +103,17 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 		return v, fmt.Errorf("cannot fetch from %s: %w", b.clone.remoteName(), err)
 	}
 	v.refs, err = b.clone.localRefs(ctx, here)
-	v.head = v.refs["head"]
+	if v.head = v.refs["head"]; b.clone.remote == "" && v.head != b.onBranch.Load() && isTree(b.checkedOutIn(ctx)) {
+		return v, errCheckedOut // its commits there are no person's
+	}
 	return v, err
+}
+
+var errCheckedOut = errors.New("a command has checked out the branch itself, so landing waits until it ends")
+
+// checkedOutIn is the work tree that has the clone's own branch of that name, or "".
+func (b *Branch) checkedOutIn(ctx context.Context) string {
+	return b.clone.value(ctx, "for-each-ref", "--format=%(worktreepath)", b.head())
 }
 
 const otherRepository = "its tip on the board belongs to another repository"
@@ -160,7 +169,7 @@ func (b *Branch) stop(v view, cause string) *StoppedError {
 	if v.head == "" {
 		next = "To begin the branch again at a clone's HEAD, run this there: "
 	}
-	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next + b.ResumeHint, at: v.tip}
+	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next + b.ResumeHint, id: string(v.tip.stored) + v.head}
 }
 
 // catchUp returns a view in which the branch contains the tip.
@@ -172,7 +181,7 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 			return v, err
 		}
 		if n >= 3 && refused != nil { // until then, it may have lost a race with another worker or a person
-			return v, fmt.Errorf("cannot move %s to its tip: %w", b.Name, refused)
+			return v, b.explainRefusal(v, refused)
 		}
 		behind, err := b.clone.contains(ctx, v.tip.Commit, v.head)
 		commit := v.tip.Commit
@@ -182,17 +191,27 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 		if err != nil {
 			return v, err
 		}
-		refused = b.publish(ctx, commit, v.tip)
+		refused = b.publish(ctx, v.head, commit, v.tip)
 	}
 }
 
-// publish fast-forwards the branch to a commit that contains the tip. The landing ref goes in the same step, so a
-// person who takes the commit off the branch again is not overruled.
-func (b *Branch) publish(ctx context.Context, commit string, t tip) error {
-	stillThere := "--force-with-lease=" + t.Ref + ":" + t.Commit // a condition for that deletion, which forces nothing
-	rejected, err := b.clone.pushFrom(ctx, b.clone.git, "--no-verify", "--atomic", stillThere, commit+":"+b.head(), ":"+t.Ref)
+// explainRefusal asks a person if a rule of the server keeps the tip from the branch.
+func (b *Branch) explainRefusal(v view, refused error) error {
+	if !forbiddenPush.MatchString(refused.Error()) || b.clone.remote == "" {
+		return fmt.Errorf("cannot move %s to its tip: %w", b.Name, refused)
+	}
+	stop := b.stop(v, fmt.Sprintf("%s refuses to move it to its tip %s: %s", b.clone.remote, short(v.tip.Commit), cut(b.Mask(refused.Error()), 600)))
+	stop.NextStep, stop.mayPass = "Allow that push. "+stop.NextStep, true
+	return stop
+}
+
+// publish fast-forwards the branch to a commit that contains both from and the tip, and deletes the landing ref in the same
+// step. It forces nothing: the two conditions only keep it from putting back what a person has taken off the branch.
+func (b *Branch) publish(ctx context.Context, from, commit string, t tip) error {
+	move := []string{"--force-with-lease=" + b.head() + ":" + from, commit + ":" + b.head()}
+	rejected, err := b.clone.pushFrom(ctx, b.clone.git, append(move, "--no-verify", "--atomic", "--force-with-lease="+t.Ref+":"+t.Commit, ":"+t.Ref)...)
 	if statusOf(err) > 0 && (strings.Contains(err.Error(), "--atomic") || forbiddenPush.MatchString(rejected[t.Ref])) { // not every server takes atomic pushes, or deletions
-		if err = b.clone.moveRefs(ctx, commit+":"+b.head()); err == nil {
+		if err = b.clone.moveRefs(ctx, move...); err == nil {
 			concurrent.Notify(b.sweepNow)
 		}
 	}

@@ -69,13 +69,11 @@ func (a *attempt) inLine(ctx context.Context) error {
 		return err
 	}
 	afterwards := context.WithoutCancel(ctx)
-	defer func() { _ = lock.Unlock(afterwards) }() // else it runs out
-	planted.Point("land.locked")
-	v, err := a.catchUp(ctx)
-	if err == nil && a.checkedOn != v.head {
-		a.sweepIfLeftOver(v)
-		err = a.makeCandidate(ctx, v.head)
+	if lock != nil {
+		defer func() { _ = lock.Unlock(afterwards) }() // else it runs out
 	}
+	planted.Point("land.locked")
+	v, err := a.checkOnNewest(ctx)
 	if err != nil {
 		return err
 	}
@@ -97,7 +95,7 @@ func (a *attempt) inLine(ctx context.Context) error {
 		return err
 	}
 	planted.Point("land.completed")
-	if a.publish(afterwards, next.Commit, next) != nil {
+	if a.publish(afterwards, a.checkedOn, next.Commit, next) != nil {
 		_, err := a.catchUp(afterwards)
 		a.warn(afterwards, err) // the item is done, and any worker tries again
 	}
@@ -105,15 +103,35 @@ func (a *attempt) inLine(ctx context.Context) error {
 	return nil
 }
 
+// awaitTurn returns no lock if somebody has locked all paths. That keeps others off the files, and must not stop landing.
 func (a *attempt) awaitTurn(ctx context.Context) (*client.Lock, error) {
-	for {
-		lock, res, err := a.Lease.Loop().Lock(ctx, []string{".git/landing/" + a.Name},
-			client.LockOptions{Duration: a.Lease.Duration(), Wait: client.MaxWait, Literal: true})
-		switch {
-		case lock != nil || err != nil:
+	line := ".git/landing/" + a.Name
+	for opts := (client.LockOptions{Duration: a.Lease.Duration(), Literal: true}); ; opts.Wait = client.MaxWait {
+		lock, res, err := a.Lease.Loop().Lock(ctx, []string{line}, opts)
+		if lock != nil || err != nil || res.Field == boardpb.FieldDeadlock || len(res.Locks) > 0 && res.Locks[0].Path != line {
 			return lock, err
-		case res.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT:
-			return nil, errors.New(res.Message)
+		}
+	}
+}
+
+// checkOnNewest makes a candidate, and another if a person has pushed during the check. It does not do so for ever,
+// because people may push more often than a check ends.
+func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
+	const mostChecks = 3
+	for checks := 0; ; checks++ {
+		v, err := a.catchUp(ctx)
+		if err != nil || v.head == a.checkedOn {
+			return v, err
+		}
+		if checks >= mostChecks {
+			grew, _ := a.clone.contains(ctx, v.head, a.checkedOn)
+			if onTip, _ := a.clone.contains(ctx, a.checkedOn, v.tip.Commit); grew && onTip {
+				return v, nil
+			}
+		}
+		a.sweepIfLeftOver(v)
+		if err = a.makeCandidate(ctx, v.head); err != nil || a.Check == "" {
+			return v, err
 		}
 	}
 }
@@ -136,10 +154,10 @@ func (a *attempt) makeCandidate(ctx context.Context, base string) error {
 		}
 		conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", commit))
 		if len(conflicts) > 0 {
-			err = fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(conflicts))
+			err = mendable{fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(conflicts))}
 		}
 		if err != nil {
-			return mendable{err}
+			return err
 		}
 		if commit, err = a.recommit(ctx, base); err != nil {
 			return err
@@ -186,6 +204,9 @@ func (a *attempt) check(ctx context.Context, what string) error {
 	return a.shell(ctx, "check", a.Check)
 }
 
+// askAfter is how often an item is postponed for a failing tip before a person is asked.
+const askAfter = 3
+
 // blameCheck fails the attempt if the check passes without its work. Otherwise it frees the slot, because the
 // next item may be the one that mends the branch.
 func (a *attempt) blameCheck(ctx context.Context, failed checkFailed) error {
@@ -201,6 +222,9 @@ func (a *attempt) blameCheck(ctx context.Context, failed checkFailed) error {
 	}
 	problem := fmt.Errorf("the check fails on the tip %s of %s too, so mend that with a push or an item: %w", short(failed.base), a.Name, err)
 	a.tell(ctx, landnote.HeldUp, problem)
+	if from := a.note.From; from != nil && from.Postponed >= askAfter {
+		a.warn(ctx, a.ask(ctx, failed.base, a.id.Key+" cannot land, because "+a.note.Problem))
+	}
 	return a.handOver(ctx, problem)
 }
 

@@ -17,7 +17,7 @@ type State struct {
 	Tip, Head, Refs string
 	HoldsTip        bool
 	Stopped         *StoppedError
-	// After a stop: the items whose commits only the tip has, and those that only the branch has, as far as the clone can tell.
+	// The items whose commits only the tip has, and those that only the branch has, as far as the clone can tell.
 	OnlyOnBoard, OnlyOnBranch []string
 
 	tip tip
@@ -34,10 +34,10 @@ func (b *Branch) State(ctx context.Context) (s State, err error) {
 		_, err = b.merge(ctx, v) // to see whether it conflicts
 	}
 	s = State{Tip: v.tip.Commit, Head: v.head, Refs: b.refs(), HoldsTip: v.holdsTip, tip: v.tip}
-	if !errors.As(err, &s.Stopped) {
+	if err != nil && !errors.As(err, &s.Stopped) {
 		return s, explainRemote(err)
 	}
-	if s.Tip != "" && s.Head != "" {
+	if (s.Stopped != nil || !s.HoldsTip) && s.Tip != "" && s.Head != "" {
 		onBoard, onBranch := b.itemsIn(ctx, s.Head+".."+s.Tip), b.itemsIn(ctx, s.Tip+".."+s.Head)
 		s.OnlyOnBoard, s.OnlyOnBranch = without(onBoard, onBranch), without(onBranch, onBoard) // a rebase keeps the trailers
 	}
@@ -64,7 +64,9 @@ func (b *Branch) settled(ctx context.Context) (State, error) {
 		if err != nil || s.HoldsTip || s.Stopped != nil {
 			return s, err
 		}
-		if _, err := b.catchUp(ctx); err != nil && !isStop(err) {
+		if _, err := b.catchUp(ctx); errors.As(err, &s.Stopped) {
+			return s, nil
+		} else if err != nil {
 			return s, err
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +32,7 @@ func (c *clone) remoteRefs(ctx context.Context, prefix string) (map[string]strin
 	return parseRefs(out, prefix), err
 }
 
-// pushFrom pushes, and runs the pre-push hook where g is. Git LFS uploads its files in that hook. Nothing is ever forced.
+// pushFrom pushes, and runs the pre-push hook where g is. Git LFS uploads its files in that hook.
 func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected map[string]string, err error) {
 	if g.silence = transferSilence; c.hasPushHook() && !slices.Contains(args, "--no-verify") {
 		g.silence = hookSilence
@@ -51,7 +50,7 @@ func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected m
 		switch fields := strings.Split(strings.TrimSpace(line), "\t"); {
 		case len(fields) == 3 && fields[0] == "!":
 			_, ref, _ := strings.Cut(fields[1], ":")
-			if rejected[ref] = fields[2]; len(rejected) == 1 {
+			if rejected[ref] = fields[2]; !strings.Contains(failed.said, fields[2]) {
 				failed.said += " | " + fields[2]
 			}
 		case len(fields) == 1 && fields[0] != "Done" && !strings.HasPrefix(line, "To "): // the hook's output
@@ -60,8 +59,6 @@ func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected m
 	}
 	return rejected, err
 }
-
-func (c *clone) hasPushHook() bool { return exists(filepath.Join(c.hooks, "pre-push")) }
 
 // moveRefs is a push that brings no new work. It skips the pre-push hook, which has seen that work, and which
 // would run in the user's checkout.

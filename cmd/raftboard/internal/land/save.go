@@ -3,6 +3,7 @@ package land
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -43,16 +44,24 @@ func (t *tree) save(ctx context.Context) (err error) {
 	return nil
 }
 
+// refusedSubject marks saved work that must not leave the clone.
+const refusedSubject = "chore: save refused work on "
+
 func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
 	if err := t.reclaim(); err != nil {
 		return "", err
 	}
+	t.restoreBranches(ctx)
 	base := cmp.Or(t.baseOfWork(ctx, t.Start), t.Start)
 	work, err := t.stage(ctx, base)
 	if err != nil || len(work) == 0 {
 		return "", err
 	}
-	return t.commitIndex(ctx, base, fmt.Sprintf("chore: save unfinished work on %s\n", t.Attempt.Key))
+	subject := "chore: save unfinished work on "
+	if t.Refused {
+		subject = refusedSubject
+	}
+	return t.commitIndex(ctx, base, subject+t.Attempt.Key+"\n")
 }
 
 // saveOwn is for an attempt that ends without landing. The board hears of it first, so that the next attempt finds the work.
@@ -89,16 +98,10 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 		note.Stage, note.Ref, note.Next = landnote.Unchanged, "", nil
 		return
 	}
+	b.warn(ctx, b.describe(ctx, note, t.Commit))
+	err := t.pushSaved(ctx)
 	if note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""; note.Next != nil {
 		note.Next.Commit, note.Next.Ref = t.Commit, t.Ref
-	}
-	b.warn(ctx, b.describe(ctx, note, t.Commit))
-	if b.clone.hasPushHook() {
-		_ = t.reset(ctx, t.Commit) // the hook says so if it cannot work with the files
-	}
-	rejected, err := b.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
-	if len(rejected) > 0 && b.clone.fetch(ctx, "+"+t.Ref+":"+t.Ref) == nil { // a sweep has saved the same work from its landing ref
-		note.Commit, err = b.clone.commitOf(ctx, t.Ref), nil
 	}
 	if err != nil {
 		b.warn(ctx, fmt.Errorf("the work on %s is saved only in this clone, as %s: %w", t.Attempt.Key, t.Ref, err))
@@ -106,6 +109,20 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	if err != nil || b.clone.remote == "" {
 		note.OnlyOn = client.ThisProcess().Host
 	}
+}
+
+func (t *tree) pushSaved(ctx context.Context) error {
+	if t.Refused && t.clone.remote != "" {
+		return errors.New("a commit hook has refused it, perhaps for a secret")
+	}
+	if t.clone.hasPushHook() {
+		_ = t.reset(ctx, t.Commit) // the hook says so if it cannot work with the files
+	}
+	rejected, err := t.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
+	if len(rejected) > 0 && t.clone.fetch(ctx, "+"+t.Ref+":"+t.Ref) == nil { // a sweep has saved the same work from its landing ref
+		t.Commit, err = t.clone.commitOf(ctx, t.Ref), nil
+	}
+	return err
 }
 
 // rescue saves and removes the tree of a worker that has died. If that worker served another branch or board, the work

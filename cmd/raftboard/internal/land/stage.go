@@ -1,6 +1,7 @@
 package land
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -27,26 +28,45 @@ func (g git) changes(ctx context.Context, command string, args ...string) (list 
 	return list, err
 }
 
-// noteSetup records what the setup has written, which is no part of the work.
-func (t *tree) noteSetup(ctx context.Context) (err error) {
+// watchSetup records what the setup writes, which is no part of the work.
+func (t *tree) watchSetup(ctx context.Context, setUp func() error) (err error) {
+	if t.SetUp[0], err = t.git.run(ctx, "write-tree"); err != nil {
+		return err
+	}
+	if err = setUp(); err != nil {
+		return err
+	}
 	if err = t.git.do(ctx, "add", "--all"); err != nil {
 		return err
 	}
-	if t.SetUp, err = t.git.run(ctx, "write-tree"); err != nil {
+	if t.SetUp[1], err = t.git.run(ctx, "write-tree"); err != nil {
 		return err
 	}
-	return t.git.do(ctx, "reset", "--quiet")
+	// The command may replace .gitignore, and a copy of .env must not land even then.
+	status, err := t.git.paths(ctx, "status", "-z", "--porcelain", "--no-renames", "--untracked-files=normal", "--ignored=matching")
+	for _, entry := range status {
+		if name, ignored := strings.CutPrefix(entry, "!! "); ignored {
+			t.Ignored = append(t.Ignored, name)
+		}
+	}
+	slices.Sort(t.Ignored)
+	return cmp.Or(err, t.git.do(ctx, "read-tree", "--reset", t.SetUp[0]))
 }
 
-// writtenBySetup maps paths to what the setup left there.
-func (t *tree) writtenBySetup(ctx context.Context) (map[string]string, error) {
-	if t.SetUp == "" {
+func (t *tree) wasIgnored(path string) bool {
+	i, found := slices.BinarySearch(t.Ignored, path)
+	return found || i > 0 && strings.HasSuffix(t.Ignored[i-1], "/") && strings.HasPrefix(path, t.Ignored[i-1])
+}
+
+// writtenBySetup lists the setup's changes by their paths.
+func (t *tree) writtenBySetup(ctx context.Context) (map[string]change, error) {
+	if t.SetUp[0] == t.SetUp[1] {
 		return nil, nil
 	}
-	list, err := t.git.changes(ctx, "diff-tree", t.Start, t.SetUp)
-	written := map[string]string{}
+	list, err := t.git.changes(ctx, "diff-tree", t.SetUp[0], t.SetUp[1])
+	written := map[string]change{}
 	for _, c := range list {
-		written[c.path] = c.after
+		written[c.path] = c
 	}
 	return written, err
 }
@@ -72,7 +92,7 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 		nested = false
 		for _, name := range added { // generators run "git init", and Git would then store a link in place of their files
 			dir, isRepository := strings.CutSuffix(name, "/")
-			if own := filepath.Join(t.Dir, dir, ".git"); isRepository && bySetup[dir] == "" && err == nil && exists(own) {
+			if own := filepath.Join(t.Dir, dir, ".git"); isRepository && bySetup[dir].path == "" && err == nil && exists(own) {
 				nested, err = true, os.RemoveAll(own)
 			}
 		}
@@ -96,11 +116,18 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	all, err := t.git.changes(ctx, "diff-index", "--cached", base)
 	var entries strings.Builder
 	for _, c := range all {
-		madeByHost := strings.HasSuffix(c.path, mcpconfig.HookFile) && strings.HasPrefix(c.before, "000000 ")
-		if madeByHost || slices.Contains(t.Settings, c.path) || bySetup[c.path] == c.after {
-			fmt.Fprintf(&entries, "%s\t%s\x00", c.before, c.path)
-		} else {
-			work = append(work, c)
+		wanted, isNew := c.after, strings.HasPrefix(c.before, "000000 ")
+		switch {
+		case slices.Contains(t.Settings, c.path), isNew && (strings.HasSuffix(c.path, mcpconfig.HookFile) || t.wasIgnored(c.path)):
+			wanted, t.leftOut = c.before, append(t.leftOut, c.path)
+		case bySetup[c.path].after == c.after:
+			wanted = bySetup[c.path].before
+		}
+		if wanted != c.after {
+			fmt.Fprintf(&entries, "%s\t%s\x00", wanted, c.path)
+		}
+		if wanted != c.before {
+			work = append(work, change{c.path, c.before, wanted})
 		}
 	}
 	if found = entries.Len() > 0; found && err == nil {
@@ -120,9 +147,6 @@ func (t *tree) commitIndex(ctx context.Context, parent, message string) (string,
 
 // applyEarlier puts an earlier attempt's work into the files, with markers where it conflicts.
 func (t *tree) applyEarlier(ctx context.Context, commit string) ([]string, error) {
-	if err := t.git.do(ctx, "add", "--all"); err != nil { // Git does not merge into unstaged files of the setup
-		return nil, err
-	}
 	conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", commit))
 	if err == nil {
 		err = t.updateSubmodules(ctx)

@@ -18,7 +18,8 @@ func (b *Branch) Start(ctx context.Context) error {
 	if err := b.checkBoard(ctx); err != nil {
 		return err
 	}
-	if b.clone.remote == "" && strings.Contains(b.clone.value(ctx, "worktree", "list", "--porcelain"), "\nbranch "+b.head()+"\n") {
+	b.sweepHomes(ctx)
+	if dir := b.checkedOutIn(ctx); b.clone.remote == "" && dir != "" && !isTree(dir) {
 		return exitcode.Usagef("name another branch, or switch away from this one",
 			"%s is checked out, and this clone has no remote, so landing would change your checkout", b.Name)
 	}
@@ -35,12 +36,12 @@ func (b *Branch) Start(ctx context.Context) error {
 			"the board lands %s in another repository than %s", b.Name, cmp.Or(b.clone.remote, "this one, which has no remote"))
 	}
 	if err == nil {
-		err = b.checkPush(ctx, v)
+		err = cmp.Or(b.checkPush(ctx, v), b.checkCommitHook(ctx, v.head))
 	}
-	if err != nil && !isStop(err) {
+	if err != nil && !isStop(err) && !errors.Is(err, errCheckedOut) {
 		return explainRemote(err)
 	}
-	b.sweep(ctx) // it warns of a stop
+	b.warn(ctx, b.sweepRefs(ctx)) // also of a stop
 	return nil
 }
 
@@ -81,7 +82,7 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 		if first == "" {
 			return exitcode.Usagef("make one: git commit --allow-empty -m Start", "this repository has no commit at which %s could begin", b.Name)
 		}
-		_, notMade = c.pushFrom(ctx, c.git, first+":"+b.head()) // another worker may make it first
+		_, notMade = b.pushCommit(ctx, first, first+":"+b.head()) // another worker may make it first
 	}
 	start := randomName()
 	ref := b.refs() + startRefs + start
@@ -123,7 +124,7 @@ func (b *Branch) checkPush(ctx context.Context, v view) error {
 	if err != nil {
 		return err
 	}
-	rejected, err := b.clone.pushFrom(ctx, b.clone.git, "--atomic", trial+":"+b.head(), trial+":"+b.refs()+startRefs+v.tip.Start+"/trial")
+	rejected, err := b.pushCommit(ctx, trial, "--atomic", trial+":"+b.head(), trial+":"+b.refs()+startRefs+v.tip.Start+"/trial")
 	switch {
 	case forbiddenPush.MatchString(rejected[b.head()]):
 		return exitcode.Usagef("name a branch that you may push to, and merge that after a review", "%s refuses pushes to %s: %v", b.clone.remoteName(), b.Name, err)

@@ -18,6 +18,11 @@ import (
 
 // sweep saves what dead workers have left in this clone, and removes the refs that nobody needs.
 func (b *Branch) sweep(ctx context.Context) {
+	b.sweepHomes(ctx)
+	b.warn(ctx, b.sweepRefs(ctx))
+}
+
+func (b *Branch) sweepHomes(ctx context.Context) {
 	homes, err := os.ReadDir(filepath.Dir(b.home))
 	b.warn(ctx, err)
 	for _, entry := range homes {
@@ -29,7 +34,6 @@ func (b *Branch) sweep(ctx context.Context) {
 			b.warn(ctx, errors.Join(b.clearHome(ctx, home), lock.Close()))
 		}
 	}
-	b.warn(ctx, b.sweepRefs(ctx))
 }
 
 // clearHome removes the trees, refs and records of a process that has ended.
@@ -96,12 +100,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 		case kind == "" || id.holds(item.Lease) || kind == landingRefs && v.refs[name] == "":
 			continue
 		case isPurged(id, item):
-		case id.completed(item.Lease):
-			if landed := id.noteIn(item.Review).Commit; commitForm.MatchString(landed) {
-				if onBranch, _ := b.clone.contains(ctx, v.head, landed); !onBranch { // a person has resumed without it
-					continue
-				}
-			}
+		case id.completed(item.Lease) && b.isMerged(ctx, v, id.noteIn(item.Review).Commit):
 		case kind == workRefs:
 			if remote[name] == "" {
 				b.pushLate(ctx, id, ref, item)
@@ -126,6 +125,15 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	return errors.Join(err, b.clone.reading(forgotten.String()).do(ctx, "update-ref", "--stdin"))
 }
 
+// isMerged is false for a done item that a person has resumed without.
+func (b *Branch) isMerged(ctx context.Context, v view, landed string) bool {
+	if !commitForm.MatchString(landed) { // it changed nothing
+		return true
+	}
+	found, _ := b.clone.contains(ctx, v.head, landed)
+	return found
+}
+
 // isPurged is also true if a new item has taken the key.
 func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
 	return !item.Lease.GetPosted() || id.ending(item.Lease) == 0 && len(item.Lease.Previous) < state.MaxPrevious
@@ -133,20 +141,10 @@ func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
 
 // pushLate pushes work that was saved while the remote was down.
 func (b *Branch) pushLate(ctx context.Context, id attemptID, ref string, item *wirepb.ReviewAnswer) {
-	if b.refused[ref] {
+	if b.refused[ref] || strings.HasPrefix(b.clone.value(ctx, "log", "-1", "--format=%s", ref, "--"), refusedSubject) {
 		return
 	}
-	commit := b.clone.commitOf(ctx, ref)
-	t := b.newTree(id, commit, b.clone.env)
-	g := b.clone.git
-	if b.clone.hasPushHook() { // it must judge this work, and not the user's checkout
-		defer func() { b.warn(ctx, t.remove()) }()
-		if t.checkOut(ctx) != nil {
-			return
-		}
-		g = t.git
-	}
-	_, err := b.clone.pushFrom(ctx, g, ref+":"+ref)
+	_, err := b.pushCommit(ctx, b.clone.commitOf(ctx, ref), ref+":"+ref)
 	if note := id.noteIn(item.Review); err == nil && note.OnlyOn != "" {
 		note.OnlyOn = ""
 		_ = b.storeNote(ctx, id, note) // the clone still has the ref, so the old note stays true

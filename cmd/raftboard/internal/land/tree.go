@@ -18,26 +18,35 @@ type tree struct {
 	Attempt  attemptID `json:"attempt"`
 	Ref      string    `json:"ref"`                // for work that does not land
 	Start    string    `json:"start"`              // the commit that was checked out
+	Branch   string    `json:"branch"`             // on which the work is to land
+	Branches []string  `json:"branches"`           // that the clone had before the command ran
 	Settings []string  `json:"settings,omitempty"` // the files that came from the user's checkout
-	SetUp    string    `json:"set_up,omitempty"`   // the Git tree of what the setup left
+	SetUp    [2]string `json:"set_up"`             // the Git trees before and after the setup
+	Ignored  []string  `json:"ignored,omitempty"`  // the files and directories of the setup that Git ignored
+	Refused  bool      `json:"refused,omitempty"`  // by a commit hook
 	InUse    bool      `json:"in_use,omitempty"`   // the command may have changed it
 	Commit   string    `json:"commit,omitempty"`   // of all the work; once there is one, the files do not matter
 
 	clone      *clone
 	git        git
 	record     string
-	submodules string // their changes before the command ran
+	leftOut    []string // changes of the command that must not land
+	submodules string   // their changes before the command ran
 }
 
+const treePrefix = "tree-"
+
+func isTree(dir string) bool { return strings.HasPrefix(filepath.Base(dir), treePrefix) }
+
 func (b *Branch) newTree(id attemptID, start string, env []string) *tree {
-	name := "tree-" + randomName()
-	t := &tree{Dir: filepath.Join(b.trees, name), Attempt: id, Ref: b.refs() + workRefs + id.inRef(), Start: start}
+	name := treePrefix + randomName()
+	t := &tree{Dir: filepath.Join(b.trees, name), Attempt: id, Ref: b.refs() + workRefs + id.inRef(), Start: start, Branch: b.Name}
 	t.attach(b.clone, filepath.Join(b.home, name+".json"), env)
 	return t
 }
 
 func (t *tree) attach(c *clone, record string, env []string) {
-	t.clone, t.record, t.git = c, record, c.git
+	t.clone, t.record, t.git = c, record, c.with("core.hooksPath="+c.hooks) // a relative one, as husky's, may not be in the tree
 	t.git.dir, t.git.env = t.Dir, env
 }
 
@@ -61,8 +70,7 @@ func (t *tree) checkOut(ctx context.Context) error {
 	if err := t.clone.do(ctx, "worktree", "add", "--quiet", "--detach", t.Dir, t.Start); err != nil {
 		return err
 	}
-	t.git = t.git.with("core.hooksPath=" + t.clone.hooks) // a relative one, as husky's, may not be in the tree
-	if t.clone.sparse {                                   // the check must see all files
+	if t.clone.sparse { // the check must see all files
 		return t.git.do(ctx, "sparse-checkout", "disable")
 	}
 	return nil
@@ -130,6 +138,10 @@ func (t *tree) reset(ctx context.Context, commit string) error {
 
 // clean leaves exactly what a fresh clone of a commit has.
 func (t *tree) clean(ctx context.Context, commit string) error {
+	entries, _ := t.git.paths(ctx, "ls-files", "-z", "-v")
+	if slices.ContainsFunc(entries, func(entry string) bool { return entry[0] != 'H' }) { // Git was told to overlook changes of a file
+		_ = os.Remove(t.own("index"))
+	}
 	if err := t.reset(ctx, commit); err != nil {
 		return err
 	}
@@ -171,7 +183,7 @@ func (t *tree) whenWritable(remove func() error) error {
 
 // remove does not use "git worktree remove", which refuses a tree that is damaged or only half made.
 func (t *tree) remove() error {
-	if !strings.HasPrefix(filepath.Base(t.Dir), "tree-") {
+	if !isTree(t.Dir) {
 		return errors.New(t.record + " does not name a work tree; delete that file")
 	}
 	t.InUse, t.Commit = false, ""  // or a sweep would save half a tree

@@ -57,7 +57,7 @@ one side has, and exits with 4. "raftboard claims" shows the items that wait to 
 
 // printLanding shows a branch as it was before the command did something, if it did.
 func (a *app) printLanding(branch, did string, s land.State) error {
-	status, details := "behind", []string{"a worker will move the branch to the tip"}
+	status, details := "behind", []string{"a worker moves the branch to the tip, or asks a person if the remote refuses"}
 	var cause, nextStep string
 	switch {
 	case did != "":
@@ -68,7 +68,7 @@ func (a *app) printLanding(branch, did string, s land.State) error {
 	case s.HoldsTip:
 		status, details = "ok", nil
 	}
-	if keys := s.OnlyOnBoard; len(keys) > 0 {
+	if keys := s.OnlyOnBoard; len(keys) > 0 && status != "behind" {
 		details = append(details, "done, but not on the branch: "+strings.Join(keys, " "), a.console.Hint("  to do one again: {retry-done $key}", keys[0]))
 	}
 	if keys := s.OnlyOnBranch; len(keys) > 0 {

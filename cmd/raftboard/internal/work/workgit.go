@@ -41,6 +41,7 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 		return nil, err
 	}
 	git.Board, git.Mask, git.ResumeHint = b, a.g.Mask, a.console.Hint("{landing-resume $branch}", git.Name)
+	git.OwnEnv = a.g.ConnectionEnv()
 	return land.Open(ctx, git)
 }
 
