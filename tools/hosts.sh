@@ -45,7 +45,7 @@ done
 npm_tools ui
 [ "$action" = test ] || exit 0
 
-browser_tools iproute2
+browser_tools iproute2 make
 # Node looks for packages beside the script, and they must stay out of the repository.
 cp tools/ui/{package.json,answer.ts} "$work"
 ln -s "$node_modules" "$work"
@@ -63,7 +63,7 @@ exec unshare --net --pid --fork --kill-child --mount-proc sh -ec 'ip link set lo
 END
 chmod +x "$work/isolated"
 if [[ ${hosts[*]} != *claude-code* || ${hosts[*]} != *codex* ]]; then
-  echo "leaving out the test of a team, which needs claude-code and codex" >&2
+  echo "leaving out the tests of a team, which need claude-code and codex" >&2
   set -- -skip '^TestATeam' "$@"
 fi
 HOSTS_DIR=$work HOSTS=${hosts[*]} go test -tags hosts -count 1 -parallel 3 -timeout 20m -exec "$work/isolated" ./deploy/internal/hosts "$@"

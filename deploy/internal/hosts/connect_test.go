@@ -107,10 +107,9 @@ func (s *seat) variablesOf(is func(args []string) bool) []string {
 }
 
 func explainsTheSandbox(w *world, host string) {
-	post := object{"cmd": "raftboard post claims/a 1", "login": false, "yield_time_ms": 30000}
 	var advice string
 	s := w.newSeat().signIn(w.board, "worker").useModel(host, func(a *agent) {
-		if answer := a.hostTool("exec_command", post); advice == "" {
+		if answer := a.inSandbox("raftboard post claims/a 1"); advice == "" {
 			advice = a.expect(answer, `a sandbox or firewall .*\(in Codex: (.*)\)`)
 		}
 	})

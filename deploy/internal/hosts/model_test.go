@@ -46,11 +46,12 @@ type agent struct {
 	results chan request
 }
 
-// prompt starts a script, as does the prompt of raftboard work. Hosts also ask the model for titles and the like, and get only its last words.
-const prompt = "Follow the script."
+// prompt starts a script, as do the prompts of the team page and of raftboard work.
+// Hosts also ask the model for titles and the like, and get only its last words.
+const prompt, leadsPrompt = "Follow the script.", "You lead a team"
 
 var (
-	isPrompt = regexp.MustCompile(prompt + "|" + leaseLine)
+	isPrompt = regexp.MustCompile(prompt + "|" + leadsPrompt + "|" + leaseLine)
 	callID   = regexp.MustCompile(`call_\d+x\d+x`)
 )
 
@@ -169,6 +170,8 @@ func (a *agent) fail(format string, args ...any) {
 
 const leaseLine = `(?m)^lease: (\S+)`
 
-func (a *agent) complete(lease, result string) {
-	a.must("bb_finish", object{"lease": lease, "action": "complete", "content": result}, `(?m)^completed`)
+func (a *agent) complete(lease, result string) { a.finish(lease, result, "completed") }
+
+func (a *agent) finish(lease, result, outcome string) {
+	a.must("bb_finish", object{"lease": lease, "action": "complete", "content": result}, `(?m)^`+outcome)
 }

@@ -62,7 +62,9 @@ func newWorld(t *testing.T, cluster *localcluster.Cluster, dir, board string) *w
 	w := &world{t: t, ctx: ctx, abort: abort, cluster: cluster, board: board}
 	w.operator = w.newSeat().connect()
 	w.operator.export("RAFTBOARD_CERT="+dir+"/certs/node-1.crt", "RAFTBOARD_KEY_FILE="+dir+"/certs/node-1.key")
-	w.operator.run("raftboard board create " + board)
+	if board != "default" {
+		w.operator.run("raftboard board create " + board)
+	}
 	return w
 }
 

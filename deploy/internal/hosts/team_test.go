@@ -39,10 +39,10 @@ func plan() []item {
 	design := []string{"claims/design"}
 	items := []item{
 		{Key: "claims/design", For: "cara"},
-		{Key: "claims/dropped", Needs: design, For: "bob"},
-		{Key: "claims/licence", After: []string{"claims/dropped"}, For: "bob"},
-		{Key: "claims/manual", Needs: []string{"claims/licence"}, For: "bob"},
-		{Key: "claims/parser", Needs: design, For: "ann"},
+		{Key: "claims/dropped", Needs: design, For: "worker-2"},
+		{Key: "claims/licence", After: []string{"claims/dropped"}, For: "worker-2"},
+		{Key: "claims/manual", Needs: []string{"claims/licence"}, For: "worker-2"},
+		{Key: "claims/parser", Needs: design, For: "worker-1"},
 		{Key: "claims/lexer", Needs: design, For: "dan"},
 	}
 	release := item{Key: "claims/release", Needs: []string{"claims/licence"}}
@@ -64,25 +64,15 @@ func plan() []item {
 // team is the story of the test. Its channels close when a scene has been reached, so nothing depends on speed.
 type team struct {
 	*world
-	annsFile                                       string
 	droppedHeld, fileLocked, failedOver, finishing chan struct{}
 }
 
-// fromThePage returns the commands in docs/team.md that match a pattern.
-func fromThePage(t *testing.T, pattern string) []string {
-	page, err := os.ReadFile("../../../docs/team.md")
-	check(t, err)
-	commands := regexp.MustCompile(`(?m)^`+pattern+`$`).FindAllString(string(page), -1)
-	if commands == nil {
-		t.Fatalf("docs/team.md has no command like %s", pattern)
-	}
-	return commands
-}
-
+// The lead and the two workers run what the team page says for several machines.
 func TestATeamFinishesItsPlanThroughAFailover(t *testing.T) {
+	t.Parallel()
 	cluster, dir := startCluster(t)
 	scene := func() chan struct{} { return make(chan struct{}) }
-	tm := &team{newWorld(t, cluster, dir, "team"), "", scene(), scene(), scene(), scene()}
+	tm := &team{newWorld(t, cluster, dir, "default"), scene(), scene(), scene(), scene()}
 
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -95,22 +85,21 @@ func TestATeamFinishesItsPlanThroughAFailover(t *testing.T) {
 			}
 		})
 	}
-	join := func(name, role, host string, script func(*agent)) *seat {
-		s := tm.newSeat().useModel(host, script)
-		for _, command := range fromThePage(t, `raftboard mcp config `+host+` .*`) {
-			s.run(command)
-		}
-		return s.signIn(name, role)
+	page, remote := readTeamPage(t), tm.newRemote(nil)
+	logins := strings.Fields(tm.operator.run(page.invite))
+	lead := tm.newClone(remote).useModel("claude-code", tm.lead)
+	claude, codex := tm.newClone(remote).useModel("claude-code", tm.oneItem), tm.newClone(remote).useModel("codex", tm.oneItem)
+	// Unlike a user's home, this one is in /tmp, all of which the sandbox would leave open.
+	codex.run(`printf '[sandbox_workspace_write]\nexclude_slash_tmp = true\n' >>~/.codex/config.toml`)
+	lead.run(strings.Replace(page.leadsMachine, "STRING", logins[0], 1))
+	start(claude, strings.Replace(page.claude, "STRING", logins[1], 1))
+	start(codex, strings.Replace(page.codex, "STRING", logins[2], 1))
+	// These two change no files. They claim in a loop, which is faster than a new host for each item.
+	for name, host := range map[string]string{"cara": "claude-code", "dan": "codex"} {
+		s := tm.newSeat().useModel(host, tm.manyItems).signIn(name, "worker")
+		start(s, s.configure(host, ""))
 	}
-	lead, ann := join("lead", "orchestrator", "claude-code", tm.lead), join("ann", "worker", "claude-code", tm.oneItem)
-	tm.annsFile = filepath.Join(ann.dir, sharedFile)
-	lead.run(fromThePage(t, `raftboard queue open .*`)[0])
-	start(ann, fromThePage(t, `raftboard work .* -- claude .*`)[0])
-	start(join("bob", "worker", "codex", tm.oneItem), fromThePage(t, `raftboard work .* -- codex .*`)[0])
-	// These two claim in a loop, which is faster than a new host for each item.
-	start(join("cara", "worker", "claude-code", tm.manyItems), "claude -p --allowedTools=mcp__raftboard '"+prompt+"'")
-	start(join("dan", "worker", "codex", tm.manyItems), "codex exec '"+prompt+"'")
-	start(lead, "claude -p --allowedTools=mcp__raftboard '"+prompt+"'")
+	start(lead, page.lead)
 
 	survivor := tm.killTheLeader()
 	person := tm.newSeat().signIn("pat", "worker")
@@ -119,7 +108,12 @@ func TestATeamFinishesItsPlanThroughAFailover(t *testing.T) {
 	running.Wait()
 	if !t.Failed() {
 		tm.checkTheFeed()
-		ann.expect("cat "+sharedFile, "package syntax") // the hook let the lock's holder through
+		lead.expect(page.watch+page.review, `\+package syntax`) // the hook let the lock's holder through
+		lead.expect("git show origin/agents:manual", `\Athe manual\nredone: `+note+`\n\z`)
+		lead.expect("git log --format= --name-only ..origin/agents | sort", `\Alicence\nmanual\nmanual\n`+sharedFile+`\n\z`)
+		claude.expect("git status --short", `\A\z`)
+		codex.expect("git status --short", `\A\z`)
+		lead.expect(page.cleanUp+"git ls-remote --refs origin | wc -l", `(?m)^1\n\z`)
 		tm.operator.expect("raftboard results claims/licence -o csv", regexp.QuoteMeta("pat said: "+answer))
 		tm.operator.expect("raftboard results claims/manual -o csv", "redone: "+note)
 		tm.operator.expect("raftboard claims --cancelled", `claims/dropped`)
@@ -157,7 +151,7 @@ func (tm *team) lead(a *agent) {
 	a.must("bb_post", object{"items": plan()}, `posted 30 items`)
 	a.await(tm.droppedHeld)
 	steer("cancel", "claims/dropped", "We do not need it.", `(?s)cancelled 1 item.*ended 1 lease`)
-	a.until("bb_claims", object{"keys": []string{"claims/manual"}}, `claims/manual done by bob`)
+	a.expect(a.review("claims/manual"), `\+the manual`)
 	steer("retry", "claims/manual", note, `sent 1 item back`)
 	a.until("bb_claims", object{"pattern": "claims/*"}, `29 done`)
 	close(tm.finishing)
@@ -165,14 +159,14 @@ func (tm *team) lead(a *agent) {
 }
 
 // oneItem is an agent that raftboard work has started. It knows only its prompt.
-func (tm *team) oneItem(a *agent) { tm.work(a, a.prompt) }
+func (tm *team) oneItem(a *agent) { tm.work(a, a.prompt, "offered") }
 
 // manyItems is a session that claims items until the lead finishes the queue.
 func (tm *team) manyItems(a *agent) {
 	for {
 		text := a.call("bb_claim", object{"next": "claims/*", "wait": 45})
 		if regexp.MustCompile(leaseLine).MatchString(text) {
-			tm.work(a, text)
+			tm.work(a, text, "completed")
 			continue
 		}
 		select {
@@ -184,36 +178,44 @@ func (tm *team) manyItems(a *agent) {
 	}
 }
 
-func (tm *team) work(a *agent, grant string) {
-	lease, task := a.expect(grant, leaseLine), a.expect(grant, `Write the ([\w-]+)\.`)
+// inSandbox is Codex's shell.
+func (a *agent) inSandbox(command string) string {
+	return a.hostTool("exec_command", object{"cmd": command, "login": false, "yield_time_ms": 30000})
+}
+
+func (tm *team) work(a *agent, grant, outcome string) {
+	lease, task := a.expect(grant, leaseLine), a.expect(grant, `(?m)^\s*Write the ([\w-]+)\.`) // a host may also list the subjects of commits
 	result, file := "the "+task, object{"paths": []string{sharedFile}}
 	switch task {
 	case "dropped":
+		a.expect(a.inSandbox("touch dropped && git status --short"), `\?\? dropped`)
 		close(tm.droppedHeld)
 		a.await(nil) // only its worker can end this agent, and the licence waits for that
 	case "parser":
 		a.must("bb_lock", file, `(?m)^locked 1 path until your claim of claims/parser ends`)
 		close(tm.fileLocked)
 		a.await(tm.failedOver)
-		a.hostTool("Write", object{"file_path": tm.annsFile, "content": "package syntax\n"})
+		a.hostTool("Write", object{"file_path": a.inTree(sharedFile), "content": "package syntax\n"})
 	case "lexer":
 		a.await(tm.fileLocked)
-		a.must("bb_lock", file, `(?ms)^held.*ann`)
+		a.must("bb_lock", file, `(?ms)^held.*worker-1`)
 		a.until("bb_lock", file, `(?m)^locked 1 path`)
 	case "licence":
-		const reply = `from pat.*\n\s*(?:@bob )?(.*)`
+		const reply = `from pat.*\n\s*(?:@worker-2 )?(.*)`
 		text := a.call("bb_send", object{"to": []string{"human"}, "text": question, "wait": 45})
 		if strings.Contains(text, "No answer has come yet") {
 			result = "pat said: " + a.until("bb_inbox", object{}, reply)
 		} else {
 			result = "pat said: " + a.expect(text, reply)
 		}
+		a.inSandbox("apply_patch <<'END'\n*** Begin Patch\n*** Add File: licence\n+MIT\n*** End Patch\nEND")
 	case "manual":
 		if strings.Contains(grant, note) {
 			result = "redone: " + note
 		}
+		a.expect(a.inSandbox("echo '"+result+`' >>manual; touch "${RAFTBOARD_CHECKOUT:?}/astray"`), `astray.*(Read-only file system|Permission denied)`)
 	}
-	a.complete(lease, result)
+	a.finish(lease, result, outcome)
 }
 
 func (tm *team) checkTheFeed() {
@@ -230,6 +232,9 @@ func (tm *team) checkTheFeed() {
 			break
 		}
 		check(t, err)
+		if strings.Contains(message.Event.GetKey(), ".git/landing/") { // the line of items that wait to land
+			continue
+		}
 		switch e := message.Event; e.GetKind() {
 		case boardpb.Kind_KIND_LOCK:
 			file = append(file, e.Author+" locks")
@@ -245,11 +250,11 @@ func (tm *team) checkTheFeed() {
 			history[e.Key] = append(history[e.Key], "taken from "+e.Holder)
 		}
 	}
-	if got := strings.Join(file, ", "); got != "ann locks, ann unlocks, dan locks, dan unlocks" {
+	if got := strings.Join(file, ", "); got != "worker-1 locks, worker-1 unlocks, dan locks, dan unlocks" {
 		t.Errorf("%s: %s", sharedFile, got)
 	}
 	for _, item := range plan() {
-		want := map[string]string{"claims/dropped": "claim, taken from bob", "claims/manual": "claim, complete, claim, complete"}[item.Key]
+		want := map[string]string{"claims/dropped": "claim, taken from worker-2", "claims/manual": "claim, complete, claim, complete"}[item.Key]
 		if want == "" {
 			want = "claim, complete"
 		}

@@ -1,0 +1,117 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// teamPage is every block of commands in docs/team.md.
+type teamPage struct {
+	board, workers, lead, watch         string
+	invite, leadsMachine, claude, codex string
+	review, cleanUp                     string
+}
+
+func readTeamPage(t *testing.T) (p teamPage) {
+	text, err := os.ReadFile("../../../docs/team.md")
+	check(t, err)
+	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(string(text), -1)
+	fields := []*string{&p.board, &p.workers, &p.lead, &p.watch, &p.invite, &p.leadsMachine, &p.claude, &p.codex, &p.review, &p.cleanUp}
+	if len(blocks) != len(fields) {
+		t.Fatalf("docs/team.md has %d blocks, but the tests run %d", len(blocks), len(fields))
+	}
+	for i, field := range fields {
+		*field = blocks[i][1]
+	}
+	return p
+}
+
+// newRemote makes a repository with these files and a Makefile for the page's check.
+func (w *world) newRemote(files map[string]string) (path string) {
+	s := w.newSeat()
+	s.write("project/Makefile", "test:\n\t@echo the tests pass\n")
+	for name, text := range files {
+		s.write("project/"+name, text)
+	}
+	s.run("git add -A && git -c user.name=Pat -c user.email=pat@example.com commit -qm Start && git clone -q --bare . ../remote.git")
+	return filepath.Join(s.home, "remote.git")
+}
+
+func (w *world) newClone(remote string) *seat {
+	s := w.newSeat()
+	s.run("rm -rf .git && git clone -q file://" + remote + " .")
+	return s
+}
+
+// bash is Claude Code's shell.
+func (a *agent) bash(command string) string { return a.hostTool("Bash", object{"command": command}) }
+
+// inTree is the full path of a file in the attempt's work tree.
+func (a *agent) inTree(name string) string {
+	return filepath.Join(a.expect(a.bash("pwd"), `/\S+/raftboard/trees/\S+`), name)
+}
+
+// review waits for an item and returns its patch, as the page tells the lead to.
+func (a *agent) review(key string) string {
+	commit := a.until("bb_claims", object{"keys": []string{key}}, `landed on agents as (\w+)`)
+	for {
+		if fetched := a.bash("git fetch"); strings.Contains(fetched, "approval") {
+			a.fail("the lead may not fetch: %s", fetched)
+		}
+		if patch := a.bash("git show " + commit); !strings.Contains(patch, "unknown revision") {
+			return patch
+		}
+	}
+}
+
+// Two agents want one file. The second is kept off it until the first has landed, and a third resolves the conflict.
+func TestATeamOnOneMachineLeavesABranchToReview(t *testing.T) {
+	t.Parallel()
+	ctx, abort := context.WithTimeout(t.Context(), patience)
+	defer abort()
+	w, page := &world{t: t, ctx: ctx, abort: abort}, readTeamPage(t)
+	s := w.newClone(w.newRemote(map[string]string{".mcp.json": "{}\n"})) // it is tracked, so no ignore rule keeps it out of a commit
+	locked, refused := make(chan struct{}), make(chan struct{})
+	s.useModel("claude-code", func(a *agent) {
+		if strings.Contains(a.prompt, leadsPrompt) {
+			a.must("bb_post", object{"items": []item{{Key: "claims/get", Text: "Change get."}, {Key: "claims/list", Text: "Change list."}}}, `posted 2 items`)
+			a.expect(a.review("claims/list"), `(?m)^ get\n\+list$`)
+			a.must("bb_steer", object{"action": "finish", "keys": []string{"claims/*"}}, `claims/\*`)
+			return
+		}
+		file, lock := a.inTree("src/flags"), object{"paths": []string{"src/flags"}}
+		write := func(path, text string) string { return a.hostTool("Write", object{"file_path": path, "content": text}) }
+		switch {
+		case strings.Contains(a.prompt, "lease: claims~get."):
+			a.must("bb_lock", lock, `(?m)^locked`)
+			close(locked)
+			write(file, "get\n")
+			a.expect(write(filepath.Join(s.dir, "astray"), "get\n"), `permission`)
+			a.expect(a.bash("make test"), `the tests pass`)
+			a.await(refused)
+		case !strings.Contains(a.prompt, "conflict markers"):
+			a.await(locked)
+			a.expect(write(file, "list\n"), `Another session of worker, who works on claims/get, has locked`)
+			close(refused)
+			a.until("bb_lock", lock, `(?m)^locked`)
+			a.must("bb_claims", object{"keys": []string{"claims/get"}}, `landed on agents`)
+			write(file, "list\n")
+		default:
+			a.expect(a.bash("git diff HEAD"), `(?s)<<<<<<<.*get.*list`)
+			a.hostTool("Read", object{"file_path": file})
+			write(file, "get\nlist\n")
+		}
+		a.finish(a.expect(a.prompt, leaseLine), "changed", "offered")
+	})
+	s.expect(page.board+"trap \"kill $!\" EXIT\n"+page.workers+page.lead+page.watch+"wait $!\n"+page.review+
+		"git status --short >../status\ngit merge origin/agents\n"+page.cleanUp, `(?s)Raftboard-Item: claims/get.*\+get.*Raftboard-Item: claims/list.*\+list`)
+	s.expect("cat ../status", `\A M .mcp.json\n\z`)
+	s.expect("git log --format= --name-only origin/HEAD..", `\Asrc/flags\nsrc/flags\n\z`)
+	s.expect("git ls-remote --refs origin", `\A\w+\trefs/heads/\w+\n\z`)
+}
