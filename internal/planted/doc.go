@@ -16,7 +16,8 @@
 // WHEN is the hit that counts: 3 is the third, 3+ the third and each one after it, %3 every
 // third. DO is panic, sleep=200ms, eio, short or hit. A panic ends the process whoever might
 // recover. eio, short and hit are for points that are asked with Error: an I/O error, a write
-// that stops half way, and, where no disk is meant, a plain yes.
+// that stops half way, and, where no disk is meant, a plain yes. DO may also be wait=PIPE, which
+// reads a named pipe to its end: a test's open returns at the point, and its close lets the process go on.
 //
 // A clock file moves the wall clock by wall, and by strobe in every second fifth of a second;
 // drift is the rate of the monotonic clock less one, which never jumps.

@@ -214,6 +214,14 @@ func parseDo(name, text string) (func(int) error, error) {
 		}
 		return func(int) error { time.Sleep(d); return nil }, nil
 	}
+	if pipe, waits := strings.CutPrefix(text, "wait="); waits {
+		return func(hit int) error {
+			if _, err := os.ReadFile(pipe); err != nil {
+				die(name+": "+err.Error(), hit)
+			}
+			return nil
+		}, nil
+	}
 	switch text {
 	case "panic":
 		return func(hit int) error { die(name, hit); return nil }, nil
@@ -224,7 +232,7 @@ func parseDo(name, text string) (func(int) error, error) {
 	case "hit":
 		return func(int) error { return ErrHit }, nil
 	}
-	return nil, fmt.Errorf("%q is none of panic, sleep=200ms, eio, short, hit", text)
+	return nil, fmt.Errorf("%q is none of panic, sleep=200ms, wait=PIPE, eio, short, hit", text)
 }
 
 // die panics where nobody recovers, and never comes back: what follows the point is not done.

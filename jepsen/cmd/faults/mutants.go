@@ -213,8 +213,7 @@ func (f *mutantFlags) alone(ctx context.Context, b *builds, plan suite.Plan) (o 
 
 // directed runs the test that shows a bug which no workload can be expected to meet.
 func (f *mutantFlags) directed(ctx context.Context, m table.Mutant) (suite.Caught, error) {
-	pkg, run, _ := strings.Cut(m.Test, " -run ")
-	return f.goTest(ctx, m, "-tags", tag, "-run", run, pkg)
+	return f.goTest(ctx, m, append([]string{"-tags", tag}, strings.Fields(m.Test)...)...)
 }
 
 // selfTest runs the tests of the checkers, which spoil histories as a broken harness would.

@@ -16,7 +16,7 @@ type Point struct {
 	Asks string `json:"asks,omitempty"`
 }
 
-// Points lists all of them, in the order of a write's way.
+// Points lists those of a node, in the order of a write's way.
 func Points() []Point {
 	return []Point{
 		{Name: "propose-before", What: "an entry is about to be handed to raft, after this node saw that it leads"},
@@ -40,6 +40,11 @@ func Points() []Point {
 		{Name: "answer-send", What: "the answer to a call is about to be sent"},
 		{Name: "forward-answer", What: "the answer to a command that another node passed on is about to be sent"},
 	}
+}
+
+// LandingPoints names the points of a worker under "work --git". The tests of deploy/internal/landing strike at each.
+func LandingPoints() []string {
+	return list("land.prepared", "land.committed", "land.locked", "land.checked", "land.pushed", "land.completed", "land.published", "land.saving")
 }
 
 // CheckFault says what is wrong with a list as FAULT holds it, before anything is built for it:

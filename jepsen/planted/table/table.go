@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(), triggers())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(), triggers(), landing())
 }
 
 // ByName finds one.
@@ -276,5 +276,13 @@ func triggers() []Mutant {
 	return []Mutant{
 		{Name: "M62", What: "a trigger that goes through what exists also takes the writes that it has fired for", Where: "fsm/internal/trigger/existing.go",
 			Workloads: list("triggers"), Nemeses: list("kill"), Fires: list("P1"), Driver: Sim},
+	}
+}
+
+// landing are the bugs of "work --git", which has a checker of its own.
+func landing() []Mutant {
+	return []Mutant{
+		{Name: "M63", What: "a worker pushes to the branch before it completes the item", Where: "cmd/raftboard/internal/land/line.go",
+			Fires: list("once", "fenced"), Driver: Test, Test: "-tags deploy ./deploy/internal/landing -run EachStep/M63"},
 	}
 }

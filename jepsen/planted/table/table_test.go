@@ -63,7 +63,11 @@ func TestTheTableNamesEveryBugThatIsPlantedAndNoOther(t *testing.T) {
 
 func TestTheTableNamesEveryPointAndNoOther(t *testing.T) {
 	points, errors := asked(t, `planted\.Point\("([^"]+)"\)`), asked(t, `planted\.Error\("([^"]+)"\)`)
-	for _, p := range table.Points() {
+	all := table.Points()
+	for _, name := range table.LandingPoints() {
+		all = append(all, table.Point{Name: name})
+	}
+	for _, p := range all {
 		if found := points[p.Name]; p.Asks == "" && len(found) == 0 || p.Asks != "" && len(errors[p.Name]) == 0 {
 			t.Errorf("nothing asks for %s", p.Name)
 		}
@@ -95,8 +99,8 @@ func TestEveryRowSaysWhatShowsIt(t *testing.T) {
 			t.Errorf("%s is not found by its name", m.Name)
 		}
 	}
-	if len(numbers) != 62 {
-		t.Errorf("%d numbers, want M1 to M62", len(numbers))
+	if len(numbers) != 63 {
+		t.Errorf("%d numbers, want M1 to M63", len(numbers))
 	}
 	if _, ok := table.ByName("M99"); ok {
 		t.Error("a bug that is none is found")
