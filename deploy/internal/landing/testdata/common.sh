@@ -52,7 +52,7 @@ worker() {
   cd "$own/clone"
   echo $BASHPID >"$run/$1.pid"
   exec raftboard work 'claims/*' --git agents --setup "$job setup" --check "$job check" --until-empty \
-    --max-attempts 100 --retry-after 1ms "${@:2}" -- "$job" agent &>>"$run/$1.log"
+    --max-attempts 20 --retry-after 1ms "${@:2}" -- "$job" agent &>>"$run/$1.log"
 }
 
 person_pushes() {

@@ -41,7 +41,6 @@ agent() {
 
 # check records the tree of the files that it finds, whatever HEAD and the index say.
 check() {
-  record checking "$RAFTBOARD_KEY"
   test -e built
   export GIT_INDEX_FILE="$run/index-$$"
   git add --all --force -- . ':!built'

@@ -19,6 +19,7 @@ for ((i = 0; i < 20 * rounds; i++)); do
   esac
   needs=()
   ((i < 20)) || needs=(--needs "claims/$((i - 20)),claims/$(((i - 20) ^ 1))")
+  ((i < 40)) || needs[1]+=,claims/$((i / 20 * 20 - 35)) # the one that hung two rounds ago
   raftboard post "claims/$i" "$task" --text "${needs[@]}" >/dev/null
 done
 raftboard queue open 'claims/*'
@@ -52,8 +53,8 @@ for ((round = 0; round < rounds; round++)); do
   completed $((20 * round + 12))
   hung=$((20 * round + 5))
   await grep -q "^wrote $hung@" "$run/journal"
-  # This cancel races with the completion of the item whose check began last.
-  raftboard cancel "$(sed -n 's/^checking //p' "$run/journal" | tail -n 1)" || (($? == 4))
+  # This cancel races with the completion of the item whose agent ran last.
+  raftboard cancel "$(sed -n 's|^wrote \([0-9]*\)@.*|claims/\1|p' "$run/journal" | grep -vx "claims/$hung" | tail -n 1)" || (($? == 4))
   raftboard cancel "claims/$hung"
   touch "$run/go-on-$hung"
   raftboard retry 'claims/*' --status cancelled
