@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -162,6 +161,7 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 		return nil, err
 	}
 	if a.note.From != nil {
+		t.Refused = a.clone.wasRefused(ctx, a.note.From.Commit)
 		if conflicts, err = t.applyEarlier(ctx, a.note.From.Commit); err != nil {
 			a.note.From = nil // or no attempt could ever start
 			a.prepared.Store(true)
@@ -181,11 +181,7 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	branches, err := t.git.localRefs(ctx, "refs/heads/")
-	if t.Branches = slices.Collect(maps.Keys(branches)); err == nil {
-		t.submodules, err = t.inSubmodules(ctx, showChanges)
-	}
-	return conflicts, err
+	return conflicts, t.noteShared(ctx)
 }
 
 // takeOver makes ready to land what an earlier attempt has finished.
@@ -271,11 +267,11 @@ func (a *attempt) place() Place {
 	return Place{Dir: dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir})}
 }
 
-func (a *attempt) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	if a.TimeLimit == 0 {
+func (b *Branch) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	if b.TimeLimit == 0 {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, a.TimeLimit, fmt.Errorf("%w of %v", client.ErrTimeLimit, a.TimeLimit))
+	return context.WithTimeoutCause(ctx, b.TimeLimit, fmt.Errorf("%w of %v", client.ErrTimeLimit, b.TimeLimit))
 }
 
 func (a *attempt) setUp(ctx context.Context) error { return a.shell(ctx, "setup", a.Setup) }

@@ -4,17 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 )
 
-// headMove is an entry of a tree's reflog.
-type headMove struct{ to, how string }
+// refMove is an entry of a reflog.
+type refMove struct{ to, how string }
 
-func (t *tree) headMoves(ctx context.Context) (moves []headMove) {
-	for line := range strings.Lines(t.git.value(ctx, "log", "--walk-reflogs", "--format=%H %gs", "HEAD", "--")) {
+func (t *tree) movesOf(ctx context.Context, ref string) (moves []refMove) {
+	for line := range strings.Lines(t.git.value(ctx, "log", "--walk-reflogs", "--format=%H %gs", ref, "--")) {
 		to, how, _ := strings.Cut(strings.TrimSpace(line), " ")
-		moves = append(moves, headMove{to, how})
+		moves = append(moves, refMove{to, how})
 	}
 	return moves
 }
@@ -41,7 +42,7 @@ func (a *attempt) rewind(ctx context.Context) (base, messages string, err error)
 // restoreBranches detaches HEAD, and takes the command's commits off the clone's branches. All trees share those, so the
 // commits would land with the next command that goes there. Without a remote, they could even be on the branch itself.
 func (t *tree) restoreBranches(ctx context.Context) {
-	moves, last := t.headMoves(ctx), 0
+	moves, last := t.movesOf(ctx, "HEAD"), 0
 	for i, move := range moves { // the newest first
 		if !strings.HasPrefix(move.how, "checkout: ") {
 			continue
@@ -53,40 +54,77 @@ func (t *tree) restoreBranches(ctx context.Context) {
 		}
 		// These fail if the name is no branch, or if somebody else has moved it since.
 		_ = t.git.do(ctx, "update-ref", "--no-deref", "HEAD", moves[0].to)
-		if known, _ := t.git.contains(ctx, t.Start, move.to); known && !slices.Contains(t.Branches, name) {
+		if known, _ := t.git.contains(ctx, t.Start, move.to); known && t.Branches[name] == "" {
 			_ = t.git.do(ctx, "update-ref", "-d", "refs/heads/"+name, ended)
 		} else {
-			_ = t.git.do(ctx, "update-ref", "refs/heads/"+name, move.to, ended)
+			_ = t.git.do(ctx, "update-ref", "refs/heads/"+name, t.beforeCheckout(ctx, name, move.to), ended)
 		}
 	}
 }
 
-// findStranded is for a command that seems to have changed nothing. If it has left its work elsewhere, the item
-// must not be done. The work is then checked out, so that it is saved.
-func (t *tree) findStranded(ctx context.Context) error {
-	moves := t.headMoves(ctx)
-	for i, move := range moves {
-		if strings.HasPrefix(move.how, "commit") && leftByCheckout(moves[:i], move.to) {
-			if kept, err := t.git.contains(ctx, "HEAD", move.to); !kept {
-				return cmp.Or(err, t.reset(ctx, move.to), errors.New("the command has committed its work and then left that branch; only what is checked out at the end lands"))
-			}
-		}
-		if move.how == "reset: moving to HEAD" && t.hasStashOn(ctx, move.to) {
-			return errors.New("the command has changed no file, but its work seems to be in the clone's stash; see git stash list")
+// beforeCheckout is where a branch was before the command checked it out at a commit, perhaps with "git checkout -B".
+func (t *tree) beforeCheckout(ctx context.Context, branch, at string) string {
+	moves := t.movesOf(ctx, "refs/heads/"+branch)
+	i := slices.IndexFunc(moves, func(move refMove) bool { return move.to == at })
+	if before := t.Branches[branch]; i >= 0 && strings.HasPrefix(moves[i].how, "branch: Reset to") && before != "" {
+		return before
+	}
+	return at
+}
+
+// findStranded keeps an item from being done if the command has left its changes on another branch or in the stash.
+// It brings those files back, so that they are saved.
+func (t *tree) findStranded(ctx context.Context, work []change) error {
+	inWork := map[string]bool{}
+	for _, c := range work {
+		inWork[c.path] = true
+	}
+	for commit, where := range t.leftBehind(ctx) {
+		left, _ := t.git.paths(ctx, "diff", "-z", "--name-only", "--no-renames", t.Start+"..."+commit, "--")
+		if len(left) > 0 && !slices.ContainsFunc(left, func(path string) bool { return inWork[path] }) { // else it has taken them along
+			err := t.git.reading(strings.Join(left, "\x00")).do(ctx, "--literal-pathspecs", "restore", "--source="+commit, "--pathspec-from-file=-", "--pathspec-file-nul")
+			return errors.Join(errors.New("the command "+where+"; only what is checked out at the end lands"), err)
 		}
 	}
 	return nil
 }
 
-// hasStashOn leaves out the entries that were made on a branch, as the user's are.
-func (t *tree) hasStashOn(ctx context.Context, commit string) bool {
-	return slices.ContainsFunc(strings.Split(t.git.value(ctx, "stash", "list", "--format=%P %gs"), "\n"), func(entry string) bool {
-		return strings.HasPrefix(entry, commit) && strings.Contains(entry, "(no branch)")
-	})
+// leftBehind says of each commit that may hold such changes what the command did.
+func (t *tree) leftBehind(ctx context.Context) map[string]string {
+	found, visited := map[string]string{}, map[string]bool{t.Start: true}
+	moves := t.movesOf(ctx, "HEAD")
+	for i, move := range moves {
+		if visited[move.to] = true; strings.HasPrefix(move.how, "commit") && leftByCheckout(moves[:i], move.to) {
+			found[move.to] = "has committed its work and then left that branch"
+		}
+	}
+	if !exists(t.own("ORIG_HEAD")) { // "git stash" writes it, so any new entry is from another tree
+		return found
+	}
+	for entry := range strings.Lines(t.listStash(ctx)) {
+		if commits := strings.Fields(entry); len(commits) > 1 && visited[commits[1]] && !strings.Contains(t.stash, commits[0]) {
+			found[commits[0]] = "has left its work in the clone's stash"
+		}
+	}
+	return found
+}
+
+func (t *tree) listStash(ctx context.Context) string {
+	return t.git.value(ctx, "log", "--walk-reflogs", "--format=%H %P", "refs/stash", "--")
+}
+
+// noteShared records the state of what the command can change beyond its files.
+func (t *tree) noteShared(ctx context.Context) (err error) {
+	_ = os.Remove(t.own("ORIG_HEAD")) // it may be missing
+	t.stash = t.listStash(ctx)
+	if t.Branches, err = t.git.localRefs(ctx, "refs/heads/"); err == nil {
+		t.submodules, err = t.inSubmodules(ctx, showChanges)
+	}
+	return err
 }
 
 // leftByCheckout tells how HEAD left a commit. A reset throws it away on purpose.
-func leftByCheckout(later []headMove, commit string) bool {
+func leftByCheckout(later []refMove, commit string) bool {
 	for _, move := range slices.Backward(later) {
 		if move.to != commit {
 			return strings.HasPrefix(move.how, "checkout")
@@ -96,7 +134,7 @@ func leftByCheckout(later []headMove, commit string) bool {
 }
 
 // baseOfWork is the commit from which the files came, or "". If the command checked out an older one, that is the base, or its
-// work would undo what has landed since. But an amendment or a soft reset goes back without the files.
+// work would undo what has landed since. But an amendment goes back without the files.
 func (t *tree) baseOfWork(ctx context.Context, newest string) string {
 	common := t.git.value(ctx, "merge-base", "HEAD", t.Start, newest)
 	onStart := func(commit string) bool {
@@ -106,28 +144,12 @@ func (t *tree) baseOfWork(ctx context.Context, newest string) string {
 	if common != "" && onStart(common) {
 		return common
 	}
-	moves := slices.DeleteFunc(t.headMoves(ctx), func(move headMove) bool { return onStart(move.to) })
-	for _, move := range moves {
-		switch {
-		case strings.HasPrefix(move.how, "commit") && !strings.HasPrefix(move.how, "commit (initial)"):
-		case strings.HasPrefix(move.how, "reset") && common != "" && t.keepsChangesSince(ctx, common):
-		default:
-			return common
-		}
+	moves := slices.DeleteFunc(t.movesOf(ctx, "HEAD"), func(move refMove) bool { return onStart(move.to) })
+	broughtFiles := func(move refMove) bool { // the reflog does not say whether a reset was hard
+		return !strings.HasPrefix(move.how, "commit") || strings.HasPrefix(move.how, "commit (initial)")
 	}
-	if len(moves) == 0 { // there is no reflog
+	if len(moves) == 0 || slices.ContainsFunc(moves, broughtFiles) {
 		return common
 	}
 	return t.Start
-}
-
-// keepsChangesSince tells that no file is back at an older commit's version. The reflog does not say whether a reset was hard.
-func (t *tree) keepsChangesSince(ctx context.Context, older string) bool {
-	since, err := t.git.changes(ctx, "diff-tree", older, t.Start)
-	work, unstaged := t.stage(ctx, older)
-	differs := map[string]bool{}
-	for _, c := range work {
-		differs[c.path] = true
-	}
-	return err == nil && unstaged == nil && !slices.ContainsFunc(since, func(c change) bool { return !differs[c.path] })
 }

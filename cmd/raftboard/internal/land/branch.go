@@ -33,6 +33,7 @@ type Options struct {
 	Warn         func(string)
 	ResumeHint   string          // the command that resumes landing
 	Draining     <-chan struct{} // once closed, attempts no longer wait for the remote or for a person
+	Aborted      <-chan struct{}
 }
 
 // Branch is one process's access to a branch and its tip. It is safe for concurrent use.
@@ -139,6 +140,20 @@ func (b *Branch) warn(ctx context.Context, problem error) {
 	if !repeated {
 		b.Warn("warning: " + text)
 	}
+}
+
+// lastPush is for a push that outlives its attempt. If that is cut short, a later sweep repeats it.
+func (b *Branch) lastPush(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), hookSilence)
+	go func() {
+		select {
+		case <-b.Aborted:
+			_ = concurrent.Sleep(ctx, 5*time.Second)
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }
 
 // pause is the wait after n failures in a row.

@@ -39,15 +39,18 @@ func (a *attempt) commit(ctx context.Context) error {
 	if len(t.leftOut) > 0 {
 		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
 	}
-	if err != nil {
+	if err = cmp.Or(err, t.findStranded(ctx, work)); err != nil {
 		return err
 	}
+	if len(work) == 0 && slices.ContainsFunc(t.leftOut, t.wasIgnored) {
+		return errors.New("the command's only changes are in another work tree, or among the ignored files of the setup: " + someOf(t.leftOut))
+	}
 	if len(work) == 0 {
-		return t.findStranded(ctx)
+		return nil
 	}
 	if err = t.checkMarkers(ctx, base); err == nil {
 		t.Commit, err = t.commitWithHooks(ctx, base, message(a.Mask(cmp.Or(messages, titleOf(a.Input))), a.id), work)
-		t.Refused = statusOf(err) == 1
+		t.Refused = statusOf(err) == 1 || t.Refused && err != nil
 	}
 	if err != nil {
 		return mendable{err}
@@ -80,8 +83,15 @@ func (t *tree) commitWithHooks(ctx context.Context, base, message string, work [
 
 // checkMarkers refuses an index in which a file has more conflict markers than it had.
 func (t *tree) checkMarkers(ctx context.Context, base string) error {
+	marked, err := t.markedFiles(ctx, base)
+	if len(marked) > 0 {
+		return errors.New("conflict markers are left in " + someOf(marked))
+	}
+	return err
+}
+
+func (t *tree) markedFiles(ctx context.Context, base string) (marked []string, err error) {
 	suspects, err := t.git.paths(ctx, "diff-index", "--cached", "-z", "--name-only", "--find-renames", "--text", "--diff-filter=d", "-G^(<{7}|>{7})", base, "--")
-	var marked []string
 	for _, name := range suspects {
 		attribute := t.git.value(ctx, "check-attr", "conflict-marker-size", "--", name)
 		size, _ := strconv.Atoi(attribute[strings.LastIndex(attribute, " ")+1:])
@@ -90,10 +100,7 @@ func (t *tree) checkMarkers(ctx context.Context, base string) error {
 			marked = append(marked, name)
 		}
 	}
-	if len(marked) > 0 {
-		return errors.New("conflict markers are left in " + someOf(marked))
-	}
-	return err
+	return marked, err
 }
 
 // countMarkers leaves out the line of equals signs, which also underlines headings.

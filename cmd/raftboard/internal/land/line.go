@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,8 +96,10 @@ func (a *attempt) inLine(ctx context.Context) error {
 		return err
 	}
 	planted.Point("land.completed")
-	if a.publish(afterwards, a.checkedOn, next.Commit, next) != nil {
-		_, err := a.catchUp(afterwards)
+	pushing, cancel := a.lastPush(ctx)
+	defer cancel()
+	if a.publish(pushing, a.checkedOn, next.Commit, next) != nil {
+		_, err := a.catchUp(pushing)
 		a.warn(afterwards, err) // the item is done, and any worker tries again
 	}
 	planted.Point("land.published")
@@ -126,7 +129,7 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 		if checks >= mostChecks {
 			grew, _ := a.clone.contains(ctx, v.head, a.checkedOn)
 			if onTip, _ := a.clone.contains(ctx, a.checkedOn, v.tip.Commit); grew && onTip {
-				return v, nil
+				return v, a.applyTo(ctx, v.head) // after the completion, a conflict would stop all landing
 			}
 		}
 		a.sweepIfLeftOver(v)
@@ -149,13 +152,7 @@ func (a *attempt) sweepIfLeftOver(v view) {
 func (a *attempt) makeCandidate(ctx context.Context, base string) error {
 	t, commit := a.tree, a.tree.Commit
 	if !t.InUse || t.git.commitOf(ctx, commit+"^") != base {
-		if err := cmp.Or(t.reclaim(), t.reset(ctx, base)); err != nil {
-			return err
-		}
-		conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", commit))
-		if len(conflicts) > 0 {
-			err = mendable{fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(conflicts))}
-		}
+		err := a.applyTo(ctx, base)
 		if err != nil {
 			return err
 		}
@@ -179,6 +176,19 @@ func (a *attempt) makeCandidate(ctx context.Context, base string) error {
 	}
 	a.candidate, a.checkedOn = commit, base
 	return nil
+}
+
+// applyTo stages the work on top of a commit.
+func (a *attempt) applyTo(ctx context.Context, base string) error {
+	t := a.tree
+	if err := cmp.Or(t.reclaim(), t.reset(ctx, base)); err != nil {
+		return err
+	}
+	conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", t.Commit))
+	if len(conflicts) > 0 {
+		return mendable{fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(conflicts))}
+	}
+	return err
 }
 
 // recommit commits the index with the work's message, and with the generation of this attempt.
@@ -237,6 +247,9 @@ func (a *attempt) pushLanding(ctx context.Context, commit string) error {
 		if err := a.tree.reset(ctx, commit); err != nil {
 			return err
 		}
+		var cancel context.CancelFunc
+		ctx, cancel = a.limited(ctx)
+		defer cancel()
 	}
 	if _, err := a.clone.pushFrom(ctx, a.tree.git, commit+":"+a.landingRef(commit)); err != nil {
 		return fmt.Errorf("cannot push to %s: %w", a.clone.remoteName(), err)
@@ -257,7 +270,7 @@ func (a *attempt) blamePush(ctx context.Context, refused error) error {
 	if !takesTrial() {
 		return refused
 	}
-	if err = a.pushLanding(ctx, a.candidate); statusOf(err) == 1 && takesTrial() {
+	if err = a.pushLanding(ctx, a.candidate); (statusOf(err) == 1 || errors.Is(err, client.ErrTimeLimit)) && takesTrial() {
 		return mendable{err}
 	}
 	return err
@@ -292,6 +305,14 @@ func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*board
 	})
 	if err == nil || a.inDoubt && a.stored(ctx, commit) {
 		return nil
+	}
+	if refused, is := errors.AsType[*client.Error](err); is {
+		var i int
+		if n, _ := fmt.Sscanf(refused.Result.GetField(), "cites/%d", &i); n == 1 && i < len(a.cites) {
+			a.log("the result cited %s, which the board no longer has", a.cites[i])
+			a.cites = slices.Delete(a.cites, i, i+1)
+			return a.complete(ctx, commit, moveTip...)
+		}
 	}
 	if errors.Is(err, client.ErrTooLarge) {
 		return client.Permanent(fmt.Errorf("the board refused the result: %w", err))

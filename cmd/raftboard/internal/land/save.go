@@ -47,6 +47,10 @@ func (t *tree) save(ctx context.Context) (err error) {
 // refusedSubject marks saved work that must not leave the clone.
 const refusedSubject = "chore: save refused work on "
 
+func (c *clone) wasRefused(ctx context.Context, commit string) bool {
+	return strings.HasPrefix(c.value(ctx, "log", "-1", "--format=%s", commit, "--"), refusedSubject)
+}
+
 func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
 	if err := t.reclaim(); err != nil {
 		return "", err
@@ -99,7 +103,9 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 		return
 	}
 	b.warn(ctx, b.describe(ctx, note, t.Commit))
-	err := t.pushSaved(ctx)
+	pushing, cancel := b.lastPush(ctx)
+	defer cancel()
+	err := t.pushSaved(pushing)
 	if note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""; note.Next != nil {
 		note.Next.Commit, note.Next.Ref = t.Commit, t.Ref
 	}

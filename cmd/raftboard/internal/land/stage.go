@@ -68,7 +68,11 @@ func (t *tree) writtenBySetup(ctx context.Context) (map[string]change, error) {
 	for _, c := range list {
 		written[c.path] = c
 	}
-	return written, err
+	earlier, unread := t.git.changes(ctx, "diff-tree", t.Start, t.SetUp[0])
+	for _, c := range earlier { // it is a part of the work, such as a lock file whose conflict the setup has resolved
+		delete(written, c.path)
+	}
+	return written, cmp.Or(err, unread)
 }
 
 // reclaim undoes what a stopped or careless command has done to Git's own files.
@@ -92,8 +96,14 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 		nested = false
 		for _, name := range added { // generators run "git init", and Git would then store a link in place of their files
 			dir, isRepository := strings.CutSuffix(name, "/")
-			if own := filepath.Join(t.Dir, dir, ".git"); isRepository && bySetup[dir].path == "" && err == nil && exists(own) {
-				nested, err = true, os.RemoveAll(own)
+			if !isRepository || bySetup[dir].path != "" {
+				continue
+			}
+			own := filepath.Join(t.Dir, dir, ".git")
+			if info, missing := os.Lstat(own); missing == nil && info.IsDir() {
+				nested, err = true, cmp.Or(err, os.RemoveAll(own))
+			} else { // a further work tree, as an agent makes for its helpers
+				t.Ignored = slices.Sorted(slices.Values(append(t.Ignored, dir)))
 			}
 		}
 	}
@@ -155,5 +165,9 @@ func (t *tree) applyEarlier(ctx context.Context, commit string) ([]string, error
 		_ = os.Remove(t.own("MERGE_MSG")) // it has the trailers of that attempt
 		_, err = t.stage(ctx, t.Start)
 	}
-	return conflicts, err
+	if err != nil {
+		return nil, err
+	}
+	marked, err := t.markedFiles(ctx, t.Start) // work whose markers were left in applies without a conflict
+	return slices.Compact(slices.Sorted(slices.Values(append(conflicts, marked...)))), err
 }

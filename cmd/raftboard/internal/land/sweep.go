@@ -141,7 +141,7 @@ func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
 
 // pushLate pushes work that was saved while the remote was down.
 func (b *Branch) pushLate(ctx context.Context, id attemptID, ref string, item *wirepb.ReviewAnswer) {
-	if b.refused[ref] || strings.HasPrefix(b.clone.value(ctx, "log", "-1", "--format=%s", ref, "--"), refusedSubject) {
+	if b.refused[ref] || b.clone.wasRefused(ctx, ref) {
 		return
 	}
 	_, err := b.pushCommit(ctx, b.clone.commitOf(ctx, ref), ref+":"+ref)

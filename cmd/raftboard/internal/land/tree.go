@@ -14,23 +14,24 @@ import (
 
 // tree is a linked work tree. Its exported fields are its record, from which another worker can save and remove it.
 type tree struct {
-	Dir      string    `json:"dir"` // never used again, because a fenced command may still write there
-	Attempt  attemptID `json:"attempt"`
-	Ref      string    `json:"ref"`                // for work that does not land
-	Start    string    `json:"start"`              // the commit that was checked out
-	Branch   string    `json:"branch"`             // on which the work is to land
-	Branches []string  `json:"branches"`           // that the clone had before the command ran
-	Settings []string  `json:"settings,omitempty"` // the files that came from the user's checkout
-	SetUp    [2]string `json:"set_up"`             // the Git trees before and after the setup
-	Ignored  []string  `json:"ignored,omitempty"`  // the files and directories of the setup that Git ignored
-	Refused  bool      `json:"refused,omitempty"`  // by a commit hook
-	InUse    bool      `json:"in_use,omitempty"`   // the command may have changed it
-	Commit   string    `json:"commit,omitempty"`   // of all the work; once there is one, the files do not matter
+	Dir      string            `json:"dir"` // never used again, because a fenced command may still write there
+	Attempt  attemptID         `json:"attempt"`
+	Ref      string            `json:"ref"`                // for work that does not land
+	Start    string            `json:"start"`              // the commit that was checked out
+	Branch   string            `json:"branch"`             // on which the work is to land
+	Branches map[string]string `json:"branches"`           // that the clone had before the command ran
+	Settings []string          `json:"settings,omitempty"` // the files that came from the user's checkout
+	SetUp    [2]string         `json:"set_up"`             // the Git trees before and after the setup
+	Ignored  []string          `json:"ignored,omitempty"`  // the files and directories of the setup that Git ignored
+	Refused  bool              `json:"refused,omitempty"`  // by a commit hook
+	InUse    bool              `json:"in_use,omitempty"`   // the command may have changed it
+	Commit   string            `json:"commit,omitempty"`   // of all the work; once there is one, the files do not matter
 
 	clone      *clone
 	git        git
 	record     string
 	leftOut    []string // changes of the command that must not land
+	stash      string   // its entries before the command ran
 	submodules string   // their changes before the command ran
 }
 

@@ -49,7 +49,7 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git land.Options) (err error) {
 	// The board must not time the attempt, because the wait in line is not the item's fault.
 	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
-	git.Guard, git.Warn, git.Draining = w.runner.Guard, w.display.sayLost, w.claiming.Done()
+	git.Guard, git.Warn, git.Draining, git.Aborted = w.runner.Guard, w.display.sayLost, w.claiming.Done(), w.aborted.Done()
 	if w.branch, err = w.openBranch(w.claiming, b, git); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ export function Items() {
   const { params, scope, counts } = session;
   const { status, text, holder, failure, after, pattern = scope } = params;
   const filter = { status, text, holder, failure, pattern };
-  // These statuses have an index, and change with time alone. Any other search looks at every key, so it waits for a change.
+  // These statuses change without an event, and need no walk through the keys. Any other search looks at every key, so it waits for a change.
   const pace = ["held", "stalled", "delayed", ...LANDING_TABS].includes(status)
     ? {}
     : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };

@@ -5,7 +5,7 @@ import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, number, plural } from "../format.js";
 import { waitsToLand } from "../landing.js";
-import { allPages, useChanges, useLive, useSession } from "../live.js";
+import { allPages, knowsAttempts, useChanges, useLive, useSession } from "../live.js";
 import { Plots } from "../plots.js";
 import { processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
@@ -22,7 +22,8 @@ const QUEUES_SHOWN = 10;
 const PAUSED_SHOWN = 3;
 
 /** The node counts over all items and sends only the rows that are shown. @param {Get} get @param {Session} session */
-async function loadItems(get, { counts, scope }) {
+async function loadItems(get, session) {
+  const { counts, scope } = session;
   const none = { matches: [], total: 0 };
   /** @type {(status: string, limit: number) => Promise<Matches>} */
   const find = async (status, limit) =>
@@ -35,7 +36,7 @@ async function loadItems(get, { counts, scope }) {
     find("stalled", NEEDS_SHOWN),
     find("parked", NEEDS_SHOWN),
     find("held", HELD_SHOWN),
-    find("held_up", NEEDS_SHOWN),
+    knowsAttempts(session) ? find("held_up", NEEDS_SHOWN) : none,
   ]);
   return { stalled, parked, held, heldUp };
 }
