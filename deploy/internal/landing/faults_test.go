@@ -92,10 +92,10 @@ func TestAFaultAtEachStep(t *testing.T) {
 	}
 
 	for _, fault := range []string{"cut-off", "suspend", "kill", "cancel"} {
-		for _, step := range append(table.LandingPoints(), "setup", "agent", "commit-hook", "check", "branch-push") {
+		for _, step := range append(table.LandingPoints(), "start", "setup", "agent", "commit-hook", "check", "branch-push") {
 			start(fault+"-"+step, fault+" "+step, func(t *testing.T, e *evidence) {
 				wantClean(t, e, 2)
-				if !slices.Contains([]string{"land.completed", "branch-push", "land.published"}, step) && e.endings["a@1"] == "complete" {
+				if !slices.Contains([]string{"start", "land.completed", "branch-push", "land.published"}, step) && e.endings["a@1"] == "complete" {
 					t.Error("the attempt completed in spite of the fault")
 				}
 			})

@@ -56,9 +56,12 @@ check() {
 }
 
 case ${1:-${0##*/}} in
-setup) touch built && pause_at setup ;;
+setup) # A worker that starts also tries the setup and the hook, without an item.
+  touch built
+  if [ -n "${RAFTBOARD_KEY:-}" ]; then pause_at setup; else pause_at start; fi
+  ;;
 agent) agent ;;
 check) check ;;
-pre-commit) pause_at commit-hook ;;
+pre-commit) [ -z "${RAFTBOARD_KEY:-}" ] || pause_at commit-hook ;;
 pre-receive) if grep -q ' refs/heads/agents$' && grep -q ^passed "$run/journal"; then pause_at branch-push; fi ;;
 esac
