@@ -285,7 +285,10 @@ func TestWorkersHashEveryFileThoughTheLeaderAndOneOfThemAreKilled(t *testing.T) 
 	t.Logf("%d files, %d attempts repeated", len(want), retried)
 }
 
-func TestLongTranscripts(t *testing.T) { runScripts(t, "testdata/script-long") }
+func TestLongTranscripts(t *testing.T) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // or the workers would ignore it under nohup
+	runScripts(t, "testdata/script-long")
+}
 
 func TestAKilledWaiterHoldsNobodyUp(t *testing.T) {
 	t.Parallel()

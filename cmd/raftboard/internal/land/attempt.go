@@ -65,15 +65,11 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	if a.tree == nil {
 		return err
 	}
-	if _, is := errors.AsType[mendable](err); is {
+	if _, is := errors.AsType[mendable](err); is && ctx.Err() == nil {
 		a.note.Next = &landnote.Work{}
 	}
-	interrupted := ctx.Err() != nil
 	ctx = context.WithoutCancel(ctx)
 	if err != nil {
-		if interrupted && a.note.Stage != landnote.HeldUp {
-			a.note.Next = nil
-		}
 		if unsaved := a.saveOwn(ctx); unsaved != nil {
 			b.warn(ctx, unsaved)
 			return err
@@ -107,7 +103,12 @@ func (a *attempt) work(ctx context.Context) error {
 		return err
 	}
 	planted.Point("land.committed")
-	return a.land(ctx)
+	if err = a.land(ctx); err != nil && errors.Is(context.Cause(ctx), client.ErrAborted) { // the command need not run again
+		parting, cancel := a.lastPush(ctx)
+		defer cancel()
+		_ = a.handOver(parting, nil) // the item goes back without a delay
+	}
+	return err
 }
 
 // runCommand ends with the work committed and the result at hand.
@@ -251,6 +252,9 @@ func (a *attempt) tell(ctx context.Context, stage string, problem error) {
 	}
 }
 
+// ErrCannotStart marks an item that was postponed before its command ran. The worker has warned of the cause.
+var ErrCannotStart = errors.New("the command cannot start yet")
+
 // putOff gives back an item whose command cannot start now. It waits first, or the slot would run through the whole queue.
 func (a *attempt) putOff(ctx context.Context, problem error) error {
 	a.note.Ref = ""
@@ -258,7 +262,7 @@ func (a *attempt) putOff(ctx context.Context, problem error) error {
 	if a.wait(ctx, 2+len(a.Lease.Previous())); ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return client.RetryAfter(time.Second, problem)
+	return client.RetryAfter(time.Second, fmt.Errorf("%w: %w", ErrCannotStart, problem))
 }
 
 func (a *attempt) place() Place {

@@ -30,7 +30,7 @@ type Options struct {
 	OwnEnv       []string // of hooks and of the setup, outside an attempt
 	Guard        *job.Guard
 	Mask         job.Mask
-	Warn         func(string)
+	Say, Warn    func(string)
 	ResumeHint   string          // the command that resumes landing
 	Draining     <-chan struct{} // once closed, attempts no longer wait for the remote or for a person
 	Aborted      <-chan struct{}

@@ -77,6 +77,9 @@ func (c *clone) chooseRemote(ctx context.Context, branch string) error {
 	if err != nil || len(remotes) == 0 {
 		return err
 	}
+	if remote, name, nested := strings.Cut(branch, "/"); nested && slices.Contains(remotes, remote) {
+		return exitcode.Usagef("write only "+name, "%s begins with the name of a remote", branch)
+	}
 	for _, setting := range []string{"branch." + branch + ".pushRemote", "remote.pushDefault", "branch." + branch + ".remote"} {
 		if name := c.value(ctx, "config", setting); slices.Contains(remotes, name) {
 			c.remote = cmp.Or(c.remote, name)

@@ -122,10 +122,12 @@ const otherRepository = "its tip on the board belongs to another repository"
 func (b *Branch) judge(ctx context.Context, v view) error {
 	t := v.tip
 	switch c := b.conflict.Load(); {
+	case t.stored == nil:
+		return &StoppedError{Branch: b.Name, Cause: "the board has forgotten its tip", NextStep: "To go on from the branch as it is, start a worker again"}
 	case t.Commit == "":
 		return b.stop(v, "the board has no valid tip for it")
 	case t.Incarnation != b.Board.Incarnation():
-		return b.stop(v, "the board was restored or forked, so its items may not match the branch")
+		return b.stop(v, "the board was restored or forked, so its items may not match the branch; a fork should use another one")
 	case v.refs[startRefs+t.Start] == "":
 		return b.stop(v, otherRepository)
 	case v.head == "":

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/landnote"
@@ -228,9 +229,14 @@ func (a *attempt) blameCheck(ctx context.Context, failed checkFailed) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err == nil:
+		a.log("the check passes without this work, so the attempt fails")
 		return mendable{failed.error}
 	}
-	problem := fmt.Errorf("the check fails on the tip %s of %s too, so mend that with a push or an item: %w", short(failed.base), a.Name, err)
+	advice := "mend that with a push or an item"
+	if exit, is := errors.AsType[*job.ExitError](err); is && (exit.Status == 126 || exit.Status == 127) { // the shell could not run a program
+		advice = "correct --check or --setup and start the worker again, or add the missing program"
+	}
+	problem := fmt.Errorf("the check fails on the tip %s of %s too, so %s: %w", short(failed.base), a.Name, advice, err)
 	a.tell(ctx, landnote.HeldUp, problem)
 	if from := a.note.From; from != nil && from.Postponed >= askAfter {
 		a.warn(ctx, a.ask(ctx, failed.base, a.id.Key+" cannot land, because "+a.note.Problem))

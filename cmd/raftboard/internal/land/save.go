@@ -81,7 +81,7 @@ func (a *attempt) saveOwn(ctx context.Context) error {
 	if err := t.save(ctx); err != nil {
 		return err
 	}
-	if note.Next == nil || note.Next.FinishedFor == "" {
+	if note.Next == nil || note.Next.FinishedFor == "" || note.Stage != landnote.HeldUp {
 		note.Stage, note.Problem = landnote.Saved, ""
 	}
 	a.share(ctx, t, &note)

@@ -66,7 +66,7 @@ func explainRemote(err error) error {
 	if _, explained := errors.AsType[*exitcode.Error](err); explained || statusOf(err) < 0 {
 		return err
 	}
-	return exitcode.Usagef("git fetch, git commit and git push must work here without a prompt; use a credential helper or an ssh agent", "%v", err)
+	return exitcode.Usagef("git fetch, git commit and git push must work here; if one asks for a password, use a credential helper or an ssh agent", "%v", err)
 }
 
 // begin makes the branch's head the tip, and first makes the branch if the remote lacks it.
@@ -82,7 +82,9 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 		if first == "" {
 			return exitcode.Usagef("make one: git commit --allow-empty -m Start", "this repository has no commit at which %s could begin", b.Name)
 		}
-		_, notMade = b.pushCommit(ctx, first, first+":"+b.head()) // another worker may make it first
+		if _, notMade = b.pushCommit(ctx, first, first+":"+b.head()); notMade == nil { // another worker may make it first
+			b.announce(ctx, first)
+		}
 	}
 	start := randomName()
 	ref := b.refs() + startRefs + start
@@ -112,6 +114,20 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 	}
 	b.warn(ctx, c.moveRefs(ctx, ":"+ref))
 	return err
+}
+
+// announce says where a new branch begins. Nobody pulls in a worker's clone, so its HEAD is often out of date.
+func (b *Branch) announce(ctx context.Context, first string) {
+	b.Say(fmt.Sprintf("made the branch %s at %s", b.Name, b.clone.value(ctx, "log", "-1", "--format=%h (%s)", first, "--")))
+	upstream := b.clone.value(ctx, "config", "branch."+b.clone.value(ctx, "branch", "--show-current")+".merge")
+	if !strings.HasPrefix(upstream, "refs/") {
+		return
+	}
+	refs, _ := b.clone.remoteRefs(ctx, upstream) // the next push reports a remote that is down
+	if current, _ := b.clone.contains(ctx, first, cmp.Or(refs[""], first)); !current {
+		b.Warn(fmt.Sprintf("warning: this clone is behind %s on %s, so %s lacks the newest commits; merge them into it and push",
+			strings.TrimPrefix(upstream, "refs/heads/"), b.clone.remoteName(), b.Name))
+	}
 }
 
 // constant: how servers word that a rule forbids a push.

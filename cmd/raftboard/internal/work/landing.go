@@ -3,6 +3,7 @@ package work
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -33,7 +34,8 @@ one side has, and exits with 4. "raftboard claims" shows the items that wait to 
 				return err
 			}
 			defer stopGuard()
-			branch, err := a.openBranch(ctx, b, land.Options{Name: args[0], Guard: guard, Warn: func(text string) { a.console.Warn("%s", render.Safe(text)) }})
+			say := func(text string) { a.console.Warn("%s", render.Safe(text)) }
+			branch, err := a.openBranch(ctx, b, land.Options{Name: args[0], Guard: guard, Say: say, Warn: say})
 			if err != nil {
 				return cli.Refused(err)
 			}
@@ -45,7 +47,10 @@ one side has, and exits with 4. "raftboard claims" shows the items that wait to 
 				act, did = branch.Forget, "forgotten"
 			}
 			state, err := act(ctx)
-			if err != nil {
+			if errors.Is(err, land.ErrWouldLandTwice) {
+				did = ""
+				a.console.WarnOfLoss("not resumed: %v", err)
+			} else if err != nil {
 				return cli.Refused(err)
 			}
 			return a.printLanding(args[0], did, state)
@@ -72,7 +77,8 @@ func (a *app) printLanding(branch, did string, s land.State) error {
 		details = append(details, "done, but not on the branch: "+strings.Join(keys, " "), a.console.Hint("  to do one again: {retry-done $key}", keys[0]))
 	}
 	if keys := s.OnlyOnBranch; len(keys) > 0 {
-		details = append(details, "on the branch, but unknown to the board, which may run them again: "+strings.Join(keys, " "))
+		details = append(details, "on the branch, but not done on the board: "+strings.Join(keys, " "),
+			a.console.Hint("  before you resume, cancel each, or mark it as done in that order: {run --claim $key --wait 1m} -- true", keys[0]))
 	}
 	text := render.Safe(branch) + "  " + status
 	if did == "" {

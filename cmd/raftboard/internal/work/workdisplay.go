@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/land"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -108,6 +109,9 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		if at.Err = afterCompletion(ending); at.Err == nil && !d.a.g.Verbose {
 			return
 		}
+	}
+	if errors.Is(at.Err, land.ErrCannotStart) && !d.a.g.Verbose { // every item of the queue would get the same line
+		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
 	if at.Err != nil {

@@ -83,6 +83,8 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			switch {
+			case c.ArgsLenAtDash() > 1 && git.Check+git.Setup != "":
+				return exitcode.Usagef("--check 'make test'", "%q is left over; put PATTERN, --check and --setup in quotes", args[1])
 			case c.ArgsLenAtDash() != 1 || len(args) < 2:
 				return exitcode.Usagef(a.console.Hint("{work 'claims/*' -- ./worker.sh}"), "work needs one PATTERN in quotes, then --, then the command")
 			case opts.Concurrency < 1 || opts.Concurrency > maxJobs:

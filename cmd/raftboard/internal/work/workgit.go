@@ -49,7 +49,8 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git land.Options) (err error) {
 	// The board must not time the attempt, because the wait in line is not the item's fault.
 	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
-	git.Guard, git.Warn, git.Draining, git.Aborted = w.runner.Guard, w.display.sayLost, w.claiming.Done(), w.aborted.Done()
+	git.Guard, git.Say, git.Warn = w.runner.Guard, w.display.say, w.display.sayLost
+	git.Draining, git.Aborted = w.claiming.Done(), w.aborted.Done()
 	if w.branch, err = w.openBranch(w.claiming, b, git); err != nil {
 		return err
 	}
@@ -63,6 +64,9 @@ func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git lan
 	err = b.Work(w.claiming, opts, w.workOnItem)
 	stopWatching()
 	watcher.Wait()
+	if refused, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrReset) {
+		refused.Result.Hint, refused.Result.HintWording = "start the worker again, and it says how to resume landing", nil
+	}
 	if _, stuck := errors.AsType[*client.StuckError](err); err != nil && !stuck {
 		return err
 	}
