@@ -48,7 +48,7 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)
 		}
 		for _, file := range files {
-			if strings.HasSuffix(file, "_test.go") || filepath.Base(filepath.Dir(file)) == "gitrepo" { // its flags are those of Git
+			if pkg := filepath.Base(filepath.Dir(file)); strings.HasSuffix(file, "_test.go") || pkg == "gitrepo" || pkg == "land" { // their flags are those of Git
 				continue
 			}
 			src, err := os.ReadFile(file)
