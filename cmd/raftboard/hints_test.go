@@ -26,7 +26,7 @@ import (
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
 
 // foreignFlags are those of Claude Code, Codex and Git that texts name.
-var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|git rm --cached`)
+var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|git (rm|add|commit|pull|rev-parse) --[a-z-]+`)
 
 // flagNames are those of every command, with dashes.
 func flagNames(root *cobra.Command) map[string]bool {
@@ -48,7 +48,8 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)
 		}
 		for _, file := range files {
-			if pkg := filepath.Base(filepath.Dir(file)); strings.HasSuffix(file, "_test.go") || pkg == "gitrepo" || pkg == "land" { // their flags are those of Git
+			pkg := filepath.Base(filepath.Dir(file))
+			if strings.HasSuffix(file, "_test.go") || pkg == "gitrepo" { // its flags are those of Git
 				continue
 			}
 			src, err := os.ReadFile(file)
@@ -61,7 +62,7 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 			}
 			ast.Inspect(tree, func(n ast.Node) bool {
 				text, is := n.(*ast.BasicLit)
-				if !is || text.Kind != token.STRING {
+				if !is || text.Kind != token.STRING || pkg == "land" && strings.HasPrefix(text.Value, `"--`) { // an argument of Git
 					return true
 				}
 				for _, flag := range flagWord.FindAllString(foreignFlags.ReplaceAllString(text.Value, ""), -1) {

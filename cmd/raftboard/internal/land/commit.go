@@ -39,7 +39,10 @@ func (a *attempt) commit(ctx context.Context) error {
 	if len(t.leftOut) > 0 {
 		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
 	}
-	if err = cmp.Or(err, t.findStranded(ctx, work)); err != nil {
+	if err == nil { // without the list of changes, it would write over them
+		err = t.findStranded(ctx, work)
+	}
+	if err != nil {
 		return err
 	}
 	if len(work) == 0 && slices.ContainsFunc(t.leftOut, t.wasIgnored) {

@@ -54,7 +54,10 @@ func (a *attempt) land(ctx context.Context) error {
 			continue
 		}
 		if a.tell(ctx, landnote.HeldUp, err); !a.wait(ctx, n) {
-			return cmp.Or(context.Cause(ctx), a.handOver(ctx, err))
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			return a.handOver(ctx, err)
 		}
 	}
 }
