@@ -1,7 +1,6 @@
 package land
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -185,7 +184,10 @@ func (a *attempt) makeCandidate(ctx context.Context, base string) error {
 // applyTo stages the work on top of a commit.
 func (a *attempt) applyTo(ctx context.Context, base string) error {
 	t := a.tree
-	if err := cmp.Or(t.reclaim(), t.reset(ctx, base)); err != nil {
+	if err := t.reclaim(); err != nil { // without its .git, Git would work on a repository above the tree
+		return err
+	}
+	if err := t.reset(ctx, base); err != nil {
 		return err
 	}
 	conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", t.Commit))
