@@ -132,6 +132,9 @@ var (
 	ErrDigestEmpty         error = codeError(boardpb.Code_CODE_DIGEST_EMPTY)
 	ErrDigestTooLarge      error = codeError(boardpb.Code_CODE_DIGEST_TOO_LARGE)
 	ErrDigestRegressed     error = codeError(boardpb.Code_CODE_DIGEST_REGRESSED)
+	ErrStoreUnavailable    error = codeError(boardpb.Code_CODE_STORE_UNAVAILABLE)
+	ErrAttachmentLost      error = codeError(boardpb.Code_CODE_ATTACHMENT_LOST)
+	ErrLimitAttachments    error = codeError(boardpb.Code_CODE_LIMIT_ATTACHMENTS)
 
 	// ErrNotDone and ErrUnknown tell the two kinds of unavailable apart: never
 	// proposed, so safe to repeat; or perhaps done, the answer lost.

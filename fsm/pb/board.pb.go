@@ -989,6 +989,9 @@ const (
 	Code_CODE_DIGEST_EMPTY           Code = 143
 	Code_CODE_DIGEST_TOO_LARGE       Code = 144
 	Code_CODE_DIGEST_REGRESSED       Code = 145 // it would hide an older digest, and not stand for all of it
+	Code_CODE_STORE_UNAVAILABLE      Code = 150 // of attachments; field is down, full, not_shared or wrong_store
+	Code_CODE_ATTACHMENT_LOST        Code = 151 // field is missing or damaged
+	Code_CODE_LIMIT_ATTACHMENTS      Code = 152 // the board has no room for the file
 )
 
 // Enum value maps for Code.
@@ -1049,6 +1052,9 @@ var (
 		143: "CODE_DIGEST_EMPTY",
 		144: "CODE_DIGEST_TOO_LARGE",
 		145: "CODE_DIGEST_REGRESSED",
+		150: "CODE_STORE_UNAVAILABLE",
+		151: "CODE_ATTACHMENT_LOST",
+		152: "CODE_LIMIT_ATTACHMENTS",
 	}
 	Code_value = map[string]int32{
 		"CODE_UNSPECIFIED":            0,
@@ -1106,6 +1112,9 @@ var (
 		"CODE_DIGEST_EMPTY":           143,
 		"CODE_DIGEST_TOO_LARGE":       144,
 		"CODE_DIGEST_REGRESSED":       145,
+		"CODE_STORE_UNAVAILABLE":      150,
+		"CODE_ATTACHMENT_LOST":        151,
+		"CODE_LIMIT_ATTACHMENTS":      152,
 	}
 )
 
@@ -1744,6 +1753,9 @@ type Command struct {
 	// News that rides on a complete, fail, release or work_batch. It is stored after the operation, whatever that answers,
 	// and is no part of the command's identity. What a Report would refuse is left out (feature level 4).
 	WithReport *Report `protobuf:"bytes,12,opt,name=with_report,json=withReport,proto3" json:"with_report,omitempty"`
+	// Its claims may get items that have files; otherwise those count as assigned to others. The node that takes the
+	// command sets this for a caller that knows attachments. It is no part of the command's identity (feature level 4).
+	TakesAttachments bool `protobuf:"varint,13,opt,name=takes_attachments,json=takesAttachments,proto3" json:"takes_attachments,omitempty"`
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Command_Lead
@@ -1827,6 +1839,9 @@ type Command struct {
 	//	*Command_Report
 	//	*Command_Review
 	//	*Command_MovePointer
+	//	*Command_UploadBegin
+	//	*Command_UploadEnd
+	//	*Command_AttachmentSweep
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1944,6 +1959,13 @@ func (x *Command) GetWithReport() *Report {
 		return x.WithReport
 	}
 	return nil
+}
+
+func (x *Command) GetTakesAttachments() bool {
+	if x != nil {
+		return x.TakesAttachments
+	}
+	return false
 }
 
 func (x *Command) GetOp() isCommand_Op {
@@ -2682,6 +2704,33 @@ func (x *Command) GetMovePointer() *MovePointer {
 	return nil
 }
 
+func (x *Command) GetUploadBegin() *UploadBegin {
+	if x != nil {
+		if x, ok := x.Op.(*Command_UploadBegin); ok {
+			return x.UploadBegin
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUploadEnd() *UploadEnd {
+	if x != nil {
+		if x, ok := x.Op.(*Command_UploadEnd); ok {
+			return x.UploadEnd
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAttachmentSweep() *AttachmentSweep {
+	if x != nil {
+		if x, ok := x.Op.(*Command_AttachmentSweep); ok {
+			return x.AttachmentSweep
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3023,6 +3072,19 @@ type Command_MovePointer struct {
 	MovePointer *MovePointer `protobuf:"bytes,194,opt,name=move_pointer,json=movePointer,proto3,oneof"`
 }
 
+type Command_UploadBegin struct {
+	// attachments
+	UploadBegin *UploadBegin `protobuf:"bytes,195,opt,name=upload_begin,json=uploadBegin,proto3,oneof"`
+}
+
+type Command_UploadEnd struct {
+	UploadEnd *UploadEnd `protobuf:"bytes,196,opt,name=upload_end,json=uploadEnd,proto3,oneof"`
+}
+
+type Command_AttachmentSweep struct {
+	AttachmentSweep *AttachmentSweep `protobuf:"bytes,197,opt,name=attachment_sweep,json=attachmentSweep,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3184,6 +3246,12 @@ func (*Command_Report) isCommand_Op() {}
 func (*Command_Review) isCommand_Op() {}
 
 func (*Command_MovePointer) isCommand_Op() {}
+
+func (*Command_UploadBegin) isCommand_Op() {}
+
+func (*Command_UploadEnd) isCommand_Op() {}
+
+func (*Command_AttachmentSweep) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -3516,6 +3584,7 @@ type ClusterSet struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	GraceMs           *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
 	MemoryBudgetBytes *uint64                `protobuf:"varint,2,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3,oneof" json:"memory_budget_bytes,omitempty"` // 0: it follows the smallest member's memory (feature level 3)
+	AttachmentGraceMs *int64                 `protobuf:"varint,3,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3,oneof" json:"attachment_grace_ms,omitempty"` // feature level 4
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3560,6 +3629,13 @@ func (x *ClusterSet) GetGraceMs() int64 {
 func (x *ClusterSet) GetMemoryBudgetBytes() uint64 {
 	if x != nil && x.MemoryBudgetBytes != nil {
 		return *x.MemoryBudgetBytes
+	}
+	return 0
+}
+
+func (x *ClusterSet) GetAttachmentGraceMs() int64 {
+	if x != nil && x.AttachmentGraceMs != nil {
+		return *x.AttachmentGraceMs
 	}
 	return 0
 }
@@ -4586,6 +4662,7 @@ type Set struct {
 	Cites         []string               `protobuf:"bytes,9,rep,name=cites,proto3" json:"cites,omitempty"`                           // what it rests on: refs, at most 64; one without a version is the current one
 	Summary       string                 `protobuf:"bytes,10,opt,name=summary,proto3" json:"summary,omitempty"`                      // what it says, on one line of at most 200 characters
 	Keep          bool                   `protobuf:"varint,11,opt,name=keep,proto3" json:"keep,omitempty"`                           // removing the item of for_claim leaves this key (feature level 2)
+	Attachments   []*Attachment          `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"`              // feature level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4697,6 +4774,13 @@ func (x *Set) GetKeep() bool {
 	return false
 }
 
+func (x *Set) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
 type Append struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -4707,8 +4791,9 @@ type Append struct {
 	Fence         *LeaseRef              `protobuf:"bytes,6,opt,name=fence,proto3" json:"fence,omitempty"`
 	Cites         []string               `protobuf:"bytes,7,rep,name=cites,proto3" json:"cites,omitempty"`
 	Summary       string                 `protobuf:"bytes,8,opt,name=summary,proto3" json:"summary,omitempty"`
-	Unique        bool                   `protobuf:"varint,9,opt,name=unique,proto3" json:"unique,omitempty"` // in a unique namespace an item that is there already is not added again
-	Keep          bool                   `protobuf:"varint,10,opt,name=keep,proto3" json:"keep,omitempty"`    // removing the item of for_claim leaves this key (feature level 2)
+	Unique        bool                   `protobuf:"varint,9,opt,name=unique,proto3" json:"unique,omitempty"`           // in a unique namespace an item that is there already is not added again
+	Keep          bool                   `protobuf:"varint,10,opt,name=keep,proto3" json:"keep,omitempty"`              // removing the item of for_claim leaves this key (feature level 2)
+	Attachments   []*Attachment          `protobuf:"bytes,11,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4811,6 +4896,13 @@ func (x *Append) GetKeep() bool {
 		return x.Keep
 	}
 	return false
+}
+
+func (x *Append) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
 }
 
 type Delete struct {
@@ -6066,7 +6158,8 @@ type Complete struct {
 	Cites      []string               `protobuf:"bytes,5,rep,name=cites,proto3" json:"cites,omitempty"`                             // of the result
 	// Claims the next item in the same commit, without waiting. Its answer is Result.results[0], and the
 	// completion stands whatever that says. It needs feature level 2, and cannot stand in a txn.
-	Next          *ClaimNext `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`
+	Next          *ClaimNext    `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`
+	Attachments   []*Attachment `protobuf:"bytes,7,rep,name=attachments,proto3" json:"attachments,omitempty"` // of the result, which is null if there is none (feature level 4)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6139,6 +6232,13 @@ func (x *Complete) GetCites() []string {
 func (x *Complete) GetNext() *ClaimNext {
 	if x != nil {
 		return x.Next
+	}
+	return nil
+}
+
+func (x *Complete) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
 	}
 	return nil
 }
@@ -6654,7 +6754,8 @@ type Item struct {
 	Assignee           string                 `protobuf:"bytes,10,opt,name=assignee,proto3" json:"assignee,omitempty"` // only this principal can claim it (feature level 3)
 	// It is ready once these have ended: done, parked or cancelled. Each is the key of an item, or a pattern, which
 	// also covers items that are posted later. At most 1,024, of which 16 may be patterns (feature level 3).
-	After         []string `protobuf:"bytes,11,rep,name=after,proto3" json:"after,omitempty"`
+	After         []string      `protobuf:"bytes,11,rep,name=after,proto3" json:"after,omitempty"`
+	Attachments   []*Attachment `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6762,6 +6863,13 @@ func (x *Item) GetAssignee() string {
 func (x *Item) GetAfter() []string {
 	if x != nil {
 		return x.After
+	}
+	return nil
+}
+
+func (x *Item) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
 	}
 	return nil
 }
@@ -7179,6 +7287,7 @@ type EditItems struct {
 	After         *KeyList               `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`                           // replaces the list
 	Assignee      *string                `protobuf:"bytes,7,opt,name=assignee,proto3,oneof" json:"assignee,omitempty"`               // "": anybody
 	Value         []byte                 `protobuf:"bytes,8,opt,name=value,proto3,oneof" json:"value,omitempty"`                     // the new input
+	Attachments   *AttachmentList        `protobuf:"bytes,9,opt,name=attachments,proto3" json:"attachments,omitempty"`               // replaces the files of the input (feature level 4)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7265,6 +7374,13 @@ func (x *EditItems) GetAssignee() string {
 func (x *EditItems) GetValue() []byte {
 	if x != nil {
 		return x.Value
+	}
+	return nil
+}
+
+func (x *EditItems) GetAttachments() *AttachmentList {
+	if x != nil {
+		return x.Attachments
 	}
 	return nil
 }
@@ -7993,6 +8109,7 @@ type Firing struct {
 	Chain         string                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
 	Triggers      []*Trigger             `protobuf:"bytes,10,rep,name=triggers,proto3" json:"triggers,omitempty"` // those that still owe an item
 	Source        string                 `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`
+	Attachments   []*Attachment          `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8102,6 +8219,13 @@ func (x *Firing) GetSource() string {
 		return x.Source
 	}
 	return ""
+}
+
+func (x *Firing) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
 }
 
 // LockPaths gives paths to the calling loop, all or none. A path covers what is below it, and "." covers everything.
@@ -9789,8 +9913,12 @@ type BoardSettings struct {
 	Files           *FileSettings          `protobuf:"bytes,20,opt,name=files,proto3" json:"files,omitempty"`
 	Without         []Surface              `protobuf:"varint,21,rep,packed,name=without,proto3,enum=raftboard.board.v1.Surface" json:"without,omitempty"` // surfaces that the board does not offer
 	KeepLogs        *bool                  `protobuf:"varint,22,opt,name=keep_logs,json=keepLogs,proto3,oneof" json:"keep_logs,omitempty"`                // store what jobs print. If absent, a new board does, and a BoardSet changes nothing (feature level 4)
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Limits of attachments. 0 is the default, and a BoardSet leaves one that is absent as it is (feature level 4).
+	MaxAttachmentBytes      *uint64 `protobuf:"varint,23,opt,name=max_attachment_bytes,json=maxAttachmentBytes,proto3,oneof" json:"max_attachment_bytes,omitempty"`                  // of one file: 5 GiB
+	MaxItemAttachmentBytes  *uint64 `protobuf:"varint,24,opt,name=max_item_attachment_bytes,json=maxItemAttachmentBytes,proto3,oneof" json:"max_item_attachment_bytes,omitempty"`    // of the files of one version: 20 GiB
+	MaxBoardAttachmentBytes *uint64 `protobuf:"varint,25,opt,name=max_board_attachment_bytes,json=maxBoardAttachmentBytes,proto3,oneof" json:"max_board_attachment_bytes,omitempty"` // of all different files: 1 TiB
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *BoardSettings) Reset() {
@@ -9921,6 +10049,27 @@ func (x *BoardSettings) GetKeepLogs() bool {
 	return false
 }
 
+func (x *BoardSettings) GetMaxAttachmentBytes() uint64 {
+	if x != nil && x.MaxAttachmentBytes != nil {
+		return *x.MaxAttachmentBytes
+	}
+	return 0
+}
+
+func (x *BoardSettings) GetMaxItemAttachmentBytes() uint64 {
+	if x != nil && x.MaxItemAttachmentBytes != nil {
+		return *x.MaxItemAttachmentBytes
+	}
+	return 0
+}
+
+func (x *BoardSettings) GetMaxBoardAttachmentBytes() uint64 {
+	if x != nil && x.MaxBoardAttachmentBytes != nil {
+		return *x.MaxBoardAttachmentBytes
+	}
+	return 0
+}
+
 // Entry is one version of a key. A deleted key's newest version is a tombstone.
 type Entry struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -9946,9 +10095,10 @@ type Entry struct {
 	Appended bool `protobuf:"varint,19,opt,name=appended,proto3" json:"appended,omitempty"` // an item appended to an owned or leased key (feature level 2)
 	Keep     bool `protobuf:"varint,20,opt,name=keep,proto3" json:"keep,omitempty"`         // removing the item of for_claim leaves this key (feature level 2)
 	// Of the input of an item (feature level 4).
-	Triggered     bool   `protobuf:"varint,21,opt,name=triggered,proto3" json:"triggered,omitempty"` // a trigger posted it, and cites has its cause
-	Depth         uint32 `protobuf:"varint,22,opt,name=depth,proto3" json:"depth,omitempty"`         // how many triggers led to the item
-	Chain         string `protobuf:"bytes,23,opt,name=chain,proto3" json:"chain,omitempty"`          // the names of the last of them
+	Triggered     bool          `protobuf:"varint,21,opt,name=triggered,proto3" json:"triggered,omitempty"`    // a trigger posted it, and cites has its cause
+	Depth         uint32        `protobuf:"varint,22,opt,name=depth,proto3" json:"depth,omitempty"`            // how many triggers led to the item
+	Chain         string        `protobuf:"bytes,23,opt,name=chain,proto3" json:"chain,omitempty"`             // the names of the last of them
+	Attachments   []*Attachment `protobuf:"bytes,24,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10142,6 +10292,13 @@ func (x *Entry) GetChain() string {
 		return x.Chain
 	}
 	return ""
+}
+
+func (x *Entry) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
 }
 
 // Invalidation is what is kept of a record that was invalidated.
@@ -10726,6 +10883,7 @@ type Lease struct {
 	LostNeed          uint32   `protobuf:"varint,48,opt,name=lost_need,json=lostNeed,proto3" json:"lost_need,omitempty"`                              // of a done or cancelled item: which of its needs, from 1, was removed before it was done
 	ExpectedBy        []uint64 `protobuf:"varint,49,rep,packed,name=expected_by,json=expectedBy,proto3" json:"expected_by,omitempty"`                 // expected_dependents by list: a hash of the list above, and the count in the lower 32 bits
 	ReplacedListBytes uint64   `protobuf:"varint,50,opt,name=replaced_list_bytes,json=replacedListBytes,proto3" json:"replaced_list_bytes,omitempty"` // a running total of the needs and after that were replaced, for the memory budget
+	HasAttachments    bool     `protobuf:"varint,51,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"`            // its input has files
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -11110,6 +11268,13 @@ func (x *Lease) GetReplacedListBytes() uint64 {
 	return 0
 }
 
+func (x *Lease) GetHasAttachments() bool {
+	if x != nil {
+		return x.HasAttachments
+	}
+	return false
+}
+
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11409,24 +11574,25 @@ func (x *Loop) GetProcess() *Process {
 
 // Wait is a claim that waits for what is in its way (SPEC LS-16), or a loop that waits for news (SM-40).
 type Wait struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Number         uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // those that wait are served in its order
-	Claim          *Claim                 `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`    // what is waited for: claim, next, files or lock
-	Next           *ClaimNext             `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
-	Principal      string                 `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"` // who waits: actor, loop and identity of the claim
-	ActingFor      string                 `protobuf:"bytes,5,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`
-	Loop           string                 `protobuf:"bytes,6,opt,name=loop,proto3" json:"loop,omitempty"`
-	Seq            uint64                 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
-	IdempotencyKey string                 `protobuf:"bytes,8,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	CallId         string                 `protobuf:"bytes,9,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
-	UntilTMs       int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // board time
-	TMs            int64                  `protobuf:"varint,11,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                  // since when
-	WallMs         int64                  `protobuf:"varint,12,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Files          *FileWait              `protobuf:"bytes,13,opt,name=files,proto3" json:"files,omitempty"`
-	Credential     string                 `protobuf:"bytes,14,opt,name=credential,proto3" json:"credential,omitempty"` // of the actor: its end holds for the grant too
-	Lock           *LockPaths             `protobuf:"bytes,15,opt,name=lock,proto3" json:"lock,omitempty"`             // feature level 3
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Number           uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // those that wait are served in its order
+	Claim            *Claim                 `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`    // what is waited for: claim, next, files or lock
+	Next             *ClaimNext             `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	Principal        string                 `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"` // who waits: actor, loop and identity of the claim
+	ActingFor        string                 `protobuf:"bytes,5,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`
+	Loop             string                 `protobuf:"bytes,6,opt,name=loop,proto3" json:"loop,omitempty"`
+	Seq              uint64                 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	IdempotencyKey   string                 `protobuf:"bytes,8,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	CallId           string                 `protobuf:"bytes,9,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	UntilTMs         int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // board time
+	TMs              int64                  `protobuf:"varint,11,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                  // since when
+	WallMs           int64                  `protobuf:"varint,12,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Files            *FileWait              `protobuf:"bytes,13,opt,name=files,proto3" json:"files,omitempty"`
+	Credential       string                 `protobuf:"bytes,14,opt,name=credential,proto3" json:"credential,omitempty"`                                      // of the actor: its end holds for the grant too
+	Lock             *LockPaths             `protobuf:"bytes,15,opt,name=lock,proto3" json:"lock,omitempty"`                                                  // feature level 3
+	TakesAttachments bool                   `protobuf:"varint,16,opt,name=takes_attachments,json=takesAttachments,proto3" json:"takes_attachments,omitempty"` // feature level 4
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Wait) Reset() {
@@ -11562,6 +11728,13 @@ func (x *Wait) GetLock() *LockPaths {
 		return x.Lock
 	}
 	return nil
+}
+
+func (x *Wait) GetTakesAttachments() bool {
+	if x != nil {
+		return x.TakesAttachments
+	}
+	return false
 }
 
 // Kept is the compact memory of a result: at most 512 bytes, never a value (SPEC F-7).
@@ -12190,6 +12363,7 @@ type ClusterRecord struct {
 	Credentials       []*Credential          `protobuf:"bytes,11,rep,name=credentials,proto3" json:"credentials,omitempty"`                                         // by id
 	MemoryBudgetBytes uint64                 `protobuf:"varint,12,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3" json:"memory_budget_bytes,omitempty"` // as an operator set it; 0: it follows the smallest member's memory (feature level 3)
 	MemoryFloorBytes  uint64                 `protobuf:"varint,13,opt,name=memory_floor_bytes,json=memoryFloorBytes,proto3" json:"memory_floor_bytes,omitempty"`    // the least that it then is: room for what the cluster held when it rose to level 3
+	AttachmentGraceMs int64                  `protobuf:"varint,14,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3" json:"attachment_grace_ms,omitempty"` // how long a file outlives its last reference; 0: 30 days (feature level 4)
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12311,6 +12485,13 @@ func (x *ClusterRecord) GetMemoryBudgetBytes() uint64 {
 func (x *ClusterRecord) GetMemoryFloorBytes() uint64 {
 	if x != nil {
 		return x.MemoryFloorBytes
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetAttachmentGraceMs() int64 {
+	if x != nil {
+		return x.AttachmentGraceMs
 	}
 	return 0
 }
@@ -13177,6 +13358,8 @@ type Result struct {
 	Open           bool                   `protobuf:"varint,99,opt,name=open,proto3" json:"open,omitempty"`                                            // claim_next found nothing, and a rule says that more items are coming
 	Locks          []*PathLock            `protobuf:"bytes,100,rep,name=locks,proto3" json:"locks,omitempty"`                                          // lock_paths; unlock_paths: the first few locks of others that it left
 	Depth          uint32                 `protobuf:"varint,101,opt,name=depth,proto3" json:"depth,omitempty"`                                         // claim: how many triggers led to the item
+	HasAttachments bool                   `protobuf:"varint,102,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"` // claim: its input or the results of its prerequisites may have files; AttachmentsQuery lists them
+	Attachments    []*Attachment          `protobuf:"bytes,103,rep,name=attachments,proto3" json:"attachments,omitempty"`                              // upload_end
 	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`             // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -13666,6 +13849,20 @@ func (x *Result) GetDepth() uint32 {
 		return x.Depth
 	}
 	return 0
+}
+
+func (x *Result) GetHasAttachments() bool {
+	if x != nil {
+		return x.HasAttachments
+	}
+	return false
+}
+
+func (x *Result) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
 }
 
 func (x *Result) GetForgetLane() bool {
@@ -14911,6 +15108,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_FailureStreak
 	//	*SnapshotRecord_ItemReview
 	//	*SnapshotRecord_Pointer
+	//	*SnapshotRecord_Upload
+	//	*SnapshotRecord_StoredFile
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -15348,6 +15547,24 @@ func (x *SnapshotRecord) GetPointer() *Pointer {
 	return nil
 }
 
+func (x *SnapshotRecord) GetUpload() *Upload {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Upload); ok {
+			return x.Upload
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetStoredFile() *StoredFile {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_StoredFile); ok {
+			return x.StoredFile
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -15531,6 +15748,14 @@ type SnapshotRecord_Pointer struct {
 	Pointer *Pointer `protobuf:"bytes,83,opt,name=pointer,proto3,oneof"`
 }
 
+type SnapshotRecord_Upload struct {
+	Upload *Upload `protobuf:"bytes,84,opt,name=upload,proto3,oneof"`
+}
+
+type SnapshotRecord_StoredFile struct {
+	StoredFile *StoredFile `protobuf:"bytes,85,opt,name=stored_file,json=storedFile,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -15616,6 +15841,10 @@ func (*SnapshotRecord_FailureStreak) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_ItemReview) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Pointer) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Upload) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_StoredFile) isSnapshotRecord_Record() {}
 
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
@@ -15860,7 +16089,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -15898,7 +16127,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xed,\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xf5.\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -15914,7 +16143,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"under_item\x18\v \x01(\tR\tunderItem\x12;\n" +
 	"\vwith_report\x18\f \x01(\v2\x1a.raftboard.board.v1.ReportR\n" +
-	"withReport\x12.\n" +
+	"withReport\x12+\n" +
+	"\x11takes_attachments\x18\r \x01(\bR\x10takesAttachments\x12.\n" +
 	"\x04lead\x18\x14 \x01(\v2\x18.raftboard.board.v1.LeadH\x00R\x04lead\x12.\n" +
 	"\x04tick\x18\x15 \x01(\v2\x18.raftboard.board.v1.TickH\x00R\x04tick\x121\n" +
 	"\x05level\x18\x16 \x01(\v2\x19.raftboard.board.v1.LevelH\x00R\x05level\x128\n" +
@@ -16019,7 +16249,11 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0etrigger_remove\x18\xbf\x01 \x01(\v2!.raftboard.board.v1.TriggerRemoveH\x00R\rtriggerRemove\x125\n" +
 	"\x06report\x18\xc0\x01 \x01(\v2\x1a.raftboard.board.v1.ReportH\x00R\x06report\x125\n" +
 	"\x06review\x18\xc1\x01 \x01(\v2\x1a.raftboard.board.v1.ReviewH\x00R\x06review\x12E\n" +
-	"\fmove_pointer\x18\xc2\x01 \x01(\v2\x1f.raftboard.board.v1.MovePointerH\x00R\vmovePointerB\x04\n" +
+	"\fmove_pointer\x18\xc2\x01 \x01(\v2\x1f.raftboard.board.v1.MovePointerH\x00R\vmovePointer\x12E\n" +
+	"\fupload_begin\x18\xc3\x01 \x01(\v2\x1f.raftboard.board.v1.UploadBeginH\x00R\vuploadBegin\x12?\n" +
+	"\n" +
+	"upload_end\x18\xc4\x01 \x01(\v2\x1d.raftboard.board.v1.UploadEndH\x00R\tuploadEnd\x12Q\n" +
+	"\x10attachment_sweep\x18\xc5\x01 \x01(\v2#.raftboard.board.v1.AttachmentSweepH\x00R\x0fattachmentSweepB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -16041,13 +16275,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\aNodePut\x12,\n" +
 	"\x04node\x18\x01 \x01(\v2\x18.raftboard.board.v1.NodeR\x04node\"\x1a\n" +
 	"\bNodeDrop\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\x86\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xd3\x01\n" +
 	"\n" +
 	"ClusterSet\x12\x1e\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01\x123\n" +
-	"\x13memory_budget_bytes\x18\x02 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01B\v\n" +
+	"\x13memory_budget_bytes\x18\x02 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01\x123\n" +
+	"\x13attachment_grace_ms\x18\x03 \x01(\x03H\x02R\x11attachmentGraceMs\x88\x01\x01B\v\n" +
 	"\t_grace_msB\x16\n" +
-	"\x14_memory_budget_bytes\"f\n" +
+	"\x14_memory_budget_bytesB\x16\n" +
+	"\x14_attachment_grace_ms\"f\n" +
 	"\rCredentialPut\x12>\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\v2\x1e.raftboard.board.v1.CredentialR\n" +
@@ -16120,7 +16356,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vacknowledge\x18\x03 \x01(\bR\vacknowledge\"=\n" +
 	"\tLoopClose\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x1c\n" +
-	"\tabandoned\x18\x02 \x01(\bR\tabandoned\"\xd5\x02\n" +
+	"\tabandoned\x18\x02 \x01(\bR\tabandoned\"\x97\x03\n" +
 	"\x03Set\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1d\n" +
@@ -16136,7 +16372,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05cites\x18\t \x03(\tR\x05cites\x12\x18\n" +
 	"\asummary\x18\n" +
 	" \x01(\tR\asummary\x12\x12\n" +
-	"\x04keep\x18\v \x01(\bR\x04keep\"\xb3\x02\n" +
+	"\x04keep\x18\v \x01(\bR\x04keep\x12@\n" +
+	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xf5\x02\n" +
 	"\x06Append\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1e\n" +
@@ -16150,7 +16387,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\asummary\x18\b \x01(\tR\asummary\x12\x16\n" +
 	"\x06unique\x18\t \x01(\bR\x06unique\x12\x12\n" +
 	"\x04keep\x18\n" +
-	" \x01(\bR\x04keep\"Y\n" +
+	" \x01(\bR\x04keep\x12@\n" +
+	"\vattachments\x18\v \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"Y\n" +
 	"\x06Delete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -16257,7 +16495,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06refund\x18\x03 \x01(\bR\x06refund\x12$\n" +
-	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\"\xce\x01\n" +
+	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\"\x90\x02\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -16267,7 +16505,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vresults_key\x18\x04 \x01(\tR\n" +
 	"resultsKey\x12\x14\n" +
 	"\x05cites\x18\x05 \x03(\tR\x05cites\x121\n" +
-	"\x04next\x18\x06 \x01(\v2\x1d.raftboard.board.v1.ClaimNextR\x04nextB\t\n" +
+	"\x04next\x18\x06 \x01(\v2\x1d.raftboard.board.v1.ClaimNextR\x04next\x12@\n" +
+	"\vattachments\x18\a \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\t\n" +
 	"\a_result\"\x8a\x01\n" +
 	"\x04Fail\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -16306,7 +16545,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
 	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\x122\n" +
-	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\"\xb8\x02\n" +
+	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\"\xfa\x02\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -16319,7 +16558,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05cites\x18\t \x03(\tR\x05cites\x12\x1a\n" +
 	"\bassignee\x18\n" +
 	" \x01(\tR\bassignee\x12\x14\n" +
-	"\x05after\x18\v \x03(\tR\x05afterB\v\n" +
+	"\x05after\x18\v \x03(\tR\x05after\x12@\n" +
+	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\v\n" +
 	"\t_priority\"\x93\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -16357,7 +16597,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x1e\n" +
 	"\n" +
 	"dependents\x18\x03 \x01(\bR\n" +
-	"dependents\"\xec\x02\n" +
+	"dependents\"\xb2\x03\n" +
 	"\tEditItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1f\n" +
@@ -16366,7 +16606,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05needs\x18\x05 \x01(\v2\x1b.raftboard.board.v1.KeyListR\x05needs\x121\n" +
 	"\x05after\x18\x06 \x01(\v2\x1b.raftboard.board.v1.KeyListR\x05after\x12\x1f\n" +
 	"\bassignee\x18\a \x01(\tH\x02R\bassignee\x88\x01\x01\x12\x19\n" +
-	"\x05value\x18\b \x01(\fH\x03R\x05value\x88\x01\x01B\v\n" +
+	"\x05value\x18\b \x01(\fH\x03R\x05value\x88\x01\x01\x12D\n" +
+	"\vattachments\x18\t \x01(\v2\".raftboard.board.v1.AttachmentListR\vattachmentsB\v\n" +
 	"\t_priorityB\v\n" +
 	"\t_delay_msB\v\n" +
 	"\t_assigneeB\b\n" +
@@ -16437,7 +16678,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"catchingUp\x12\x19\n" +
 	"\bfrom_key\x18\f \x01(\tR\afromKey\x12\x1f\n" +
 	"\vfrom_number\x18\r \x01(\x04R\n" +
-	"fromNumber\"\x93\x02\n" +
+	"fromNumber\"\xd5\x02\n" +
 	"\x06Firing\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
 	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x10\n" +
@@ -16450,7 +16691,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05chain\x18\t \x01(\tR\x05chain\x127\n" +
 	"\btriggers\x18\n" +
 	" \x03(\v2\x1b.raftboard.board.v1.TriggerR\btriggers\x12\x16\n" +
-	"\x06source\x18\v \x01(\tR\x06source\"\xab\x01\n" +
+	"\x06source\x18\v \x01(\tR\x06source\x12@\n" +
+	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xab\x01\n" +
 	"\tLockPaths\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -16631,7 +16873,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkeep_done\x18\f \x01(\rR\bkeepDone\x12 \n" +
 	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
 	"keepDoneMs\x12!\n" +
-	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xdf\x04\n" +
+	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xee\x06\n" +
 	"\rBoardSettings\x12=\n" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x1d.raftboard.board.v1.NamespaceR\n" +
@@ -16650,9 +16892,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\flease_states\x18\v \x01(\rR\vleaseStates\x126\n" +
 	"\x05files\x18\x14 \x01(\v2 .raftboard.board.v1.FileSettingsR\x05files\x125\n" +
 	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\x12 \n" +
-	"\tkeep_logs\x18\x16 \x01(\bH\x00R\bkeepLogs\x88\x01\x01B\f\n" +
+	"\tkeep_logs\x18\x16 \x01(\bH\x00R\bkeepLogs\x88\x01\x01\x125\n" +
+	"\x14max_attachment_bytes\x18\x17 \x01(\x04H\x01R\x12maxAttachmentBytes\x88\x01\x01\x12>\n" +
+	"\x19max_item_attachment_bytes\x18\x18 \x01(\x04H\x02R\x16maxItemAttachmentBytes\x88\x01\x01\x12@\n" +
+	"\x1amax_board_attachment_bytes\x18\x19 \x01(\x04H\x03R\x17maxBoardAttachmentBytes\x88\x01\x01B\f\n" +
 	"\n" +
-	"_keep_logs\"\xd1\x04\n" +
+	"_keep_logsB\x17\n" +
+	"\x15_max_attachment_bytesB\x1c\n" +
+	"\x1a_max_item_attachment_bytesB\x1d\n" +
+	"\x1b_max_board_attachment_bytes\"\x93\x05\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -16680,7 +16928,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04keep\x18\x14 \x01(\bR\x04keep\x12\x1c\n" +
 	"\ttriggered\x18\x15 \x01(\bR\ttriggered\x12\x14\n" +
 	"\x05depth\x18\x16 \x01(\rR\x05depth\x12\x14\n" +
-	"\x05chain\x18\x17 \x01(\tR\x05chain\"\xdf\x01\n" +
+	"\x05chain\x18\x17 \x01(\tR\x05chain\x12@\n" +
+	"\vattachments\x18\x18 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xdf\x01\n" +
 	"\fInvalidation\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x16\n" +
@@ -16729,7 +16978,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\x12\x1b\n" +
 	"\tinput_ref\x18\n" +
 	" \x01(\tR\binputRef\x12#\n" +
-	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\"\xeb\f\n" +
+	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\"\x94\r\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -16791,7 +17040,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tlost_need\x180 \x01(\rR\blostNeed\x12\x1f\n" +
 	"\vexpected_by\x181 \x03(\x04R\n" +
 	"expectedBy\x12.\n" +
-	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytesB\v\n" +
+	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytes\x12'\n" +
+	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachmentsB\v\n" +
 	"\t_priority\"\xe0\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -16828,7 +17078,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tended_why\x18\x11 \x01(\tR\bendedWhy\x12\x14\n" +
 	"\x05holds\x18\x12 \x01(\rR\x05holds\x121\n" +
 	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\x125\n" +
-	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\"\xf8\x03\n" +
+	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\"\xa5\x04\n" +
 	"\x04Wait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12/\n" +
 	"\x05claim\x18\x02 \x01(\v2\x19.raftboard.board.v1.ClaimR\x05claim\x121\n" +
@@ -16849,7 +17099,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"credential\x18\x0e \x01(\tR\n" +
 	"credential\x121\n" +
-	"\x04lock\x18\x0f \x01(\v2\x1d.raftboard.board.v1.LockPathsR\x04lock\"\xea\x03\n" +
+	"\x04lock\x18\x0f \x01(\v2\x1d.raftboard.board.v1.LockPathsR\x04lock\x12+\n" +
+	"\x11takes_attachments\x18\x10 \x01(\bR\x10takesAttachments\"\xea\x03\n" +
 	"\x04Kept\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
 	"\tbody_hash\x18\x02 \x01(\fR\bbodyHash\x125\n" +
@@ -16921,7 +17172,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x11\n" +
 	"\x04t_ms\x18\x03 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
-	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xfe\x03\n" +
+	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xae\x04\n" +
 	"\rClusterRecord\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12$\n" +
@@ -16937,7 +17188,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\x04R\brestores\x12@\n" +
 	"\vcredentials\x18\v \x03(\v2\x1e.raftboard.board.v1.CredentialR\vcredentials\x12.\n" +
 	"\x13memory_budget_bytes\x18\f \x01(\x04R\x11memoryBudgetBytes\x12,\n" +
-	"\x12memory_floor_bytes\x18\r \x01(\x04R\x10memoryFloorBytes\"\xab\x04\n" +
+	"\x12memory_floor_bytes\x18\r \x01(\x04R\x10memoryFloorBytes\x12.\n" +
+	"\x13attachment_grace_ms\x18\x0e \x01(\x03R\x11attachmentGraceMs\"\xab\x04\n" +
 	"\bCounters\x12\x12\n" +
 	"\x04sets\x18\x01 \x01(\x04R\x04sets\x12\x18\n" +
 	"\aappends\x18\x02 \x01(\x04R\aappends\x12\x18\n" +
@@ -17028,7 +17280,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\x94\x12\n" +
+	" \x01(\x04R\bassigned\"\xff\x12\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -17105,7 +17357,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04rule\x18b \x01(\tR\x04rule\x12\x12\n" +
 	"\x04open\x18c \x01(\bR\x04open\x122\n" +
 	"\x05locks\x18d \x03(\v2\x1c.raftboard.board.v1.PathLockR\x05locks\x12\x14\n" +
-	"\x05depth\x18e \x01(\rR\x05depth\x12 \n" +
+	"\x05depth\x18e \x01(\rR\x05depth\x12'\n" +
+	"\x0fhas_attachments\x18f \x01(\bR\x0ehasAttachments\x12@\n" +
+	"\vattachments\x18g \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
@@ -17235,7 +17489,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x89\x14\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x82\x15\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -17290,7 +17544,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0efailure_streak\x18Q \x01(\v2!.raftboard.board.v1.FailureStreakH\x00R\rfailureStreak\x12A\n" +
 	"\vitem_review\x18R \x01(\v2\x1e.raftboard.board.v1.ItemReviewH\x00R\n" +
 	"itemReview\x127\n" +
-	"\apointer\x18S \x01(\v2\x1b.raftboard.board.v1.PointerH\x00R\apointer\x12\x12\n" +
+	"\apointer\x18S \x01(\v2\x1b.raftboard.board.v1.PointerH\x00R\apointer\x124\n" +
+	"\x06upload\x18T \x01(\v2\x1a.raftboard.board.v1.UploadH\x00R\x06upload\x12A\n" +
+	"\vstored_file\x18U \x01(\v2\x1e.raftboard.board.v1.StoredFileH\x00R\n" +
+	"storedFile\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -17469,7 +17726,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fOUTCOME_TIMEOUT\x10\b\x12\x15\n" +
 	"\x11OUTCOME_CANCELLED\x10\t\x12\x13\n" +
 	"\x0fOUTCOME_PENDING\x10\n" +
-	"*\x8e\n" +
+	"*\xe3\n" +
 	"\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12\x14\n" +
@@ -17528,7 +17785,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x1bCODE_TOO_MANY_CONVERSATIONS\x10\x8e\x01\x12\x16\n" +
 	"\x11CODE_DIGEST_EMPTY\x10\x8f\x01\x12\x1a\n" +
 	"\x15CODE_DIGEST_TOO_LARGE\x10\x90\x01\x12\x1a\n" +
-	"\x15CODE_DIGEST_REGRESSED\x10\x91\x01*K\n" +
+	"\x15CODE_DIGEST_REGRESSED\x10\x91\x01\x12\x1b\n" +
+	"\x16CODE_STORE_UNAVAILABLE\x10\x96\x01\x12\x19\n" +
+	"\x14CODE_ATTACHMENT_LOST\x10\x97\x01\x12\x1b\n" +
+	"\x16CODE_LIMIT_ATTACHMENTS\x10\x98\x01*K\n" +
 	"\bProposed\x12\x18\n" +
 	"\x14PROPOSED_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vPROPOSED_NO\x10\x01\x12\x14\n" +
@@ -17739,21 +17999,28 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*MarkRead)(nil),         // 168: raftboard.board.v1.MarkRead
 	(*Review)(nil),           // 169: raftboard.board.v1.Review
 	(*MovePointer)(nil),      // 170: raftboard.board.v1.MovePointer
-	(*Process)(nil),          // 171: raftboard.board.v1.Process
-	(*FileSettings)(nil),     // 172: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 173: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 174: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 175: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 176: raftboard.board.v1.Watermark
-	(*File)(nil),             // 177: raftboard.board.v1.File
-	(*FileChange)(nil),       // 178: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 179: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 180: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 181: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 182: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 183: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 184: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 185: raftboard.board.v1.Pointer
+	(*UploadBegin)(nil),      // 171: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 172: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 173: raftboard.board.v1.AttachmentSweep
+	(*Process)(nil),          // 174: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 175: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 176: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 177: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 178: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 179: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 180: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 181: raftboard.board.v1.Watermark
+	(*File)(nil),             // 182: raftboard.board.v1.File
+	(*FileChange)(nil),       // 183: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 184: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 185: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 186: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 187: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 188: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 189: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 190: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 191: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 192: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -17844,182 +18111,195 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	148, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
 	169, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
 	170, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	120, // 88: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 89: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	106, // 90: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	106, // 91: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	171, // 92: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 93: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 94: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 95: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 96: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 97: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 98: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	50,  // 99: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 100: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 101: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 102: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 103: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 104: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 105: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 106: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 107: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	97,  // 108: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	149, // 109: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	157, // 110: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	158, // 111: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	159, // 112: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	160, // 113: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	161, // 114: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	162, // 115: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	169, // 116: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	170, // 117: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 118: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 119: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 120: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	58,  // 121: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	65,  // 122: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 123: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 124: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 125: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 126: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 127: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 128: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 129: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	5,   // 130: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 131: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 132: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 133: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 134: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 135: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 136: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	79,  // 137: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	79,  // 138: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	81,  // 139: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	1,   // 140: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 141: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	85,  // 142: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	43,  // 143: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	91,  // 144: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	92,  // 145: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 146: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 147: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	93,  // 148: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 149: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 150: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	92,  // 151: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 152: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 153: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	105, // 154: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	172, // 155: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 156: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 157: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	110, // 158: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	108, // 159: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 160: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 161: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 162: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	113, // 163: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	82,  // 164: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	6,   // 165: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 166: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	115, // 167: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	171, // 168: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 169: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 170: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	165, // 171: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	87,  // 172: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 173: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 174: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 175: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 176: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 177: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 178: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	121, // 179: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	120, // 180: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 181: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 182: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	127, // 183: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	126, // 184: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 185: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 186: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	132, // 187: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 188: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 189: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	147, // 190: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	113, // 191: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	130, // 192: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	115, // 193: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	134, // 194: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	131, // 195: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 196: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	132, // 197: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	133, // 198: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	115, // 199: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 200: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	82,  // 201: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	89,  // 202: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	173, // 203: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 204: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 205: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	122, // 206: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	106, // 207: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	123, // 208: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	174, // 209: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	102, // 210: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	103, // 211: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 212: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 213: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	142, // 214: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	136, // 215: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	107, // 216: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	114, // 217: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	116, // 218: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	118, // 219: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	119, // 220: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	141, // 221: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	146, // 222: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	140, // 223: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	108, // 224: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	109, // 225: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	111, // 226: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	124, // 227: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	145, // 228: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 229: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	102, // 230: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	103, // 231: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	104, // 232: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	139, // 233: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	138, // 234: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	102, // 235: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	137, // 236: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	117, // 237: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	175, // 238: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	176, // 239: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	177, // 240: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	178, // 241: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	179, // 242: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	180, // 243: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	144, // 244: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	107, // 245: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	125, // 246: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 247: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	128, // 248: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	129, // 249: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	85,  // 250: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	86,  // 251: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	181, // 252: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	182, // 253: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	183, // 254: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	184, // 255: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	185, // 256: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	21,  // 257: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	122, // 258: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	259, // [259:259] is the sub-list for method output_type
-	259, // [259:259] is the sub-list for method input_type
-	259, // [259:259] is the sub-list for extension type_name
-	259, // [259:259] is the sub-list for extension extendee
-	0,   // [0:259] is the sub-list for field type_name
+	171, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	172, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	173, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	120, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	106, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	106, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	174, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	175, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	175, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 107: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 108: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 109: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 110: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	97,  // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	149, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	157, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	158, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	159, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	160, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	161, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	162, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	169, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	170, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	175, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 131: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 132: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	175, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 140: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	176, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	79,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	79,  // 146: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	81,  // 147: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	1,   // 148: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 149: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	85,  // 150: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	175, // 151: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 152: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	91,  // 153: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	92,  // 154: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 155: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 156: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	93,  // 157: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 158: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 159: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	92,  // 160: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 161: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 162: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	105, // 163: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	177, // 164: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 165: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 166: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	175, // 167: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	110, // 168: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	108, // 169: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 170: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 171: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 172: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	113, // 173: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	82,  // 174: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	6,   // 175: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 176: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	115, // 177: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	174, // 178: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 179: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 180: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	165, // 181: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	87,  // 182: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 183: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 184: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 185: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 186: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 187: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 188: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	121, // 189: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	120, // 190: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 191: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 192: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	127, // 193: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	126, // 194: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 195: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 196: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	132, // 197: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 198: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 199: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	147, // 200: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	113, // 201: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	130, // 202: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	115, // 203: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	134, // 204: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	131, // 205: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 206: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	132, // 207: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	133, // 208: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	115, // 209: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 210: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	82,  // 211: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	89,  // 212: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	175, // 213: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	178, // 214: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 215: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 216: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	122, // 217: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	106, // 218: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	123, // 219: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	179, // 220: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	102, // 221: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	103, // 222: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 223: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 224: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	142, // 225: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	136, // 226: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	107, // 227: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	114, // 228: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	116, // 229: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	118, // 230: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	119, // 231: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	141, // 232: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	146, // 233: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	140, // 234: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	108, // 235: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	109, // 236: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	111, // 237: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	124, // 238: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	145, // 239: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 240: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	102, // 241: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	103, // 242: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	104, // 243: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	139, // 244: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	138, // 245: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	102, // 246: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	137, // 247: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	117, // 248: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	180, // 249: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	181, // 250: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	182, // 251: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	183, // 252: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	184, // 253: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	185, // 254: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	144, // 255: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	107, // 256: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	125, // 257: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 258: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	128, // 259: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	129, // 260: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	85,  // 261: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	86,  // 262: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	186, // 263: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	187, // 264: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	188, // 265: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	189, // 266: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	190, // 267: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	191, // 268: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	192, // 269: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	21,  // 270: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	122, // 271: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	272, // [272:272] is the sub-list for method output_type
+	272, // [272:272] is the sub-list for method input_type
+	272, // [272:272] is the sub-list for extension type_name
+	272, // [272:272] is the sub-list for extension extendee
+	0,   // [0:272] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -18031,6 +18311,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_files_proto_init()
 	file_fsm_pb_attempts_proto_init()
 	file_fsm_pb_offers_proto_init()
+	file_fsm_pb_attachments_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -18113,6 +18394,9 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_Report)(nil),
 		(*Command_Review)(nil),
 		(*Command_MovePointer)(nil),
+		(*Command_UploadBegin)(nil),
+		(*Command_UploadEnd)(nil),
+		(*Command_AttachmentSweep)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -18209,6 +18493,8 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_FailureStreak)(nil),
 		(*SnapshotRecord_ItemReview)(nil),
 		(*SnapshotRecord_Pointer)(nil),
+		(*SnapshotRecord_Upload)(nil),
+		(*SnapshotRecord_StoredFile)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -220,7 +220,8 @@ type Offer struct {
 	Worker        string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
 	Result        []byte                 `protobuf:"bytes,2,opt,name=result,proto3,oneof" json:"result,omitempty"`
 	ResultsKey    string                 `protobuf:"bytes,3,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"`
-	Cites         []string               `protobuf:"bytes,4,rep,name=cites,proto3" json:"cites,omitempty"` // with their versions
+	Cites         []string               `protobuf:"bytes,4,rep,name=cites,proto3" json:"cites,omitempty"`             // with their versions
+	Attachments   []*Attachment          `protobuf:"bytes,5,rep,name=attachments,proto3" json:"attachments,omitempty"` // a read adds their tickets for the holder of the item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -279,6 +280,13 @@ func (x *Offer) GetResultsKey() string {
 func (x *Offer) GetCites() []string {
 	if x != nil {
 		return x.Cites
+	}
+	return nil
+}
+
+func (x *Offer) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
 	}
 	return nil
 }
@@ -478,7 +486,7 @@ var File_fsm_pb_offers_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_offers_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/pb/offers.proto\x12\x12raftboard.board.v1\"\x82\x01\n" +
+	"\x13fsm/pb/offers.proto\x12\x12raftboard.board.v1\x1a\x18fsm/pb/attachments.proto\"\x82\x01\n" +
 	"\x06Review\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -493,13 +501,14 @@ const file_fsm_pb_offers_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12/\n" +
 	"\x05offer\x18\x03 \x01(\v2\x19.raftboard.board.v1.OfferR\x05offer\x124\n" +
-	"\x05notes\x18\x04 \x03(\v2\x1e.raftboard.board.v1.ReviewNoteR\x05notes\"~\n" +
+	"\x05notes\x18\x04 \x03(\v2\x1e.raftboard.board.v1.ReviewNoteR\x05notes\"\xc0\x01\n" +
 	"\x05Offer\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x1b\n" +
 	"\x06result\x18\x02 \x01(\fH\x00R\x06result\x88\x01\x01\x12\x1f\n" +
 	"\vresults_key\x18\x03 \x01(\tR\n" +
 	"resultsKey\x12\x14\n" +
-	"\x05cites\x18\x04 \x03(\tR\x05citesB\t\n" +
+	"\x05cites\x18\x04 \x03(\tR\x05cites\x12@\n" +
+	"\vattachments\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\t\n" +
 	"\a_result\"Y\n" +
 	"\n" +
 	"ReviewNote\x12\x1e\n" +
@@ -546,16 +555,18 @@ var file_fsm_pb_offers_proto_goTypes = []any{
 	(*ReviewNote)(nil),  // 4: raftboard.board.v1.ReviewNote
 	(*MovePointer)(nil), // 5: raftboard.board.v1.MovePointer
 	(*Pointer)(nil),     // 6: raftboard.board.v1.Pointer
+	(*Attachment)(nil),  // 7: raftboard.board.v1.Attachment
 }
 var file_fsm_pb_offers_proto_depIdxs = []int32{
 	0, // 0: raftboard.board.v1.Review.step:type_name -> raftboard.board.v1.ReviewStep
 	3, // 1: raftboard.board.v1.ItemReview.offer:type_name -> raftboard.board.v1.Offer
 	4, // 2: raftboard.board.v1.ItemReview.notes:type_name -> raftboard.board.v1.ReviewNote
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	7, // 3: raftboard.board.v1.Offer.attachments:type_name -> raftboard.board.v1.Attachment
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_offers_proto_init() }
@@ -563,6 +574,7 @@ func file_fsm_pb_offers_proto_init() {
 	if File_fsm_pb_offers_proto != nil {
 		return
 	}
+	file_fsm_pb_attachments_proto_init()
 	file_fsm_pb_offers_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

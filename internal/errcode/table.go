@@ -35,6 +35,7 @@ var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_DIGEST_REGRESSED:       {4, 409, codes.FailedPrecondition, "ErrDigestRegressed", "Error", "The digest would hide an older one without covering more."},
 	boardpb.Code_CODE_UNAVAILABLE:            {5, 503, codes.Unavailable, "ErrUnavailable", "Unavailable", "No leader answered in time."},
 	boardpb.Code_CODE_READ_TIMEOUT:           {5, 503, codes.DeadlineExceeded, "ErrReadTimeout", "Unavailable", "The node did not reach the revision that you asked for in time."},
+	boardpb.Code_CODE_STORE_UNAVAILABLE:      {5, 503, codes.Unavailable, "ErrStoreUnavailable", "Unavailable", "The store of attachments is down or full, or the nodes do not share one."},
 	boardpb.Code_CODE_UNAUTHENTICATED:        {6, 401, codes.Unauthenticated, "ErrUnauthenticated", "Forbidden", "The credential is missing, unknown, expired or revoked."},
 	boardpb.Code_CODE_FORBIDDEN:              {6, 403, codes.PermissionDenied, "ErrForbidden", "Forbidden", "Your role or scope, the key's owner or a hook does not allow this."},
 	boardpb.Code_CODE_BAD_REQUEST:            {7, 400, codes.InvalidArgument, "ErrBadRequest", "Error", "An argument is wrong, and `field` names it."},
@@ -63,6 +64,7 @@ var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_LIMIT_BOARDS:           {8, 409, codes.ResourceExhausted, "ErrLimitBoards", "Error", "The cluster has too many boards."},
 	boardpb.Code_CODE_LIMIT_NAMESPACES:       {8, 409, codes.ResourceExhausted, "ErrLimitNamespaces", "Error", "The schema has too many namespaces."},
 	boardpb.Code_CODE_LIMIT_FILES:            {8, 409, codes.ResourceExhausted, "ErrLimitFiles", "Error", "Shared files or members have reached the limit that `field` names."},
+	boardpb.Code_CODE_LIMIT_ATTACHMENTS:      {8, 409, codes.ResourceExhausted, "ErrLimitAttachments", "Error", "The board has no room for more attachments."},
 	boardpb.Code_CODE_PRESENT_SET_OVERFLOW:   {8, 409, codes.ResourceExhausted, "ErrPresentSetOverflow", "Error", "You have marked too many unread messages as known."},
 	boardpb.Code_CODE_TOO_MANY_CONVERSATIONS: {8, 409, codes.ResourceExhausted, "ErrConversations", "Error", "You follow too many conversations."},
 	boardpb.Code_CODE_COMPACTED:              {1, 410, codes.OutOfRange, "ErrCompacted", "Gone", "The board no longer keeps that revision."},
@@ -71,6 +73,7 @@ var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_EXPIRED_REQUEST:        {1, 409, codes.FailedPrecondition, "ErrExpiredRequest", "Error", "The request is too old to repeat, and its first answer is gone."},
 	boardpb.Code_CODE_SLOW_READER:            {1, 409, codes.Aborted, "ErrSlowReader", "Unavailable", "The node ended a stream that you read too slowly."},
 	boardpb.Code_CODE_NOT_ACTIVE:             {1, 409, codes.FailedPrecondition, "ErrNotActive", "Error", "This needs a higher feature level than the cluster or node has."},
+	boardpb.Code_CODE_ATTACHMENT_LOST:        {1, 500, codes.DataLoss, "ErrAttachmentLost", "Error", "An attached file is missing from the store, or damaged."},
 	boardpb.Code_CODE_INTERNAL:               {1, 500, codes.Internal, "ErrInternal", "Error", "The command met a bug in raftboard."},
 }
 

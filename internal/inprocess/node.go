@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"context"
+	"io"
 	"net/http"
 
 	"google.golang.org/grpc"
@@ -42,3 +43,14 @@ type Conn interface {
 	// Invoke makes a unary call of the Cluster service.
 	Invoke(ctx context.Context, method string, request, reply any, opts ...grpc.CallOption) error
 }
+
+// Transfers is the service Attachments, which a node's Conn implements too. Its methods call send as Conn.Watch does,
+// and send must not keep a message's data. They return nil only if they have finished.
+type Transfers interface {
+	// Upload reads body only after it has sent a response that says accepted.
+	Upload(ctx context.Context, start *wirepb.UploadStart, body io.Reader, send func(*wirepb.UploadResponse) error) *boardpb.Result
+	Download(ctx context.Context, request *wirepb.DownloadRequest, send func(*wirepb.DownloadResponse) error) *boardpb.Result
+}
+
+// AttachmentsHeader, with the value "true", says that an HTTP caller can work on items that have files.
+const AttachmentsHeader = "Raftboard-Attachments"

@@ -376,6 +376,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Logs
 	//	*ReadRequest_Runs
 	//	*ReadRequest_Review
+	//	*ReadRequest_Attachments
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -951,6 +952,15 @@ func (x *ReadRequest) GetReview() *ReviewQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetAttachments() *AttachmentsQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Attachments); ok {
+			return x.Attachments
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1167,6 +1177,10 @@ type ReadRequest_Review struct {
 	Review *ReviewQuery `protobuf:"bytes,134,opt,name=review,proto3,oneof"`
 }
 
+type ReadRequest_Attachments struct {
+	Attachments *AttachmentsQuery `protobuf:"bytes,135,opt,name=attachments,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1272,6 +1286,8 @@ func (*ReadRequest_Logs) isReadRequest_Query() {}
 func (*ReadRequest_Runs) isReadRequest_Query() {}
 
 func (*ReadRequest_Review) isReadRequest_Query() {}
+
+func (*ReadRequest_Attachments) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4768,6 +4784,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Logs
 	//	*ReadResponse_Runs
 	//	*ReadResponse_Review
+	//	*ReadResponse_Attachments
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5350,6 +5367,15 @@ func (x *ReadResponse) GetReview() *ReviewAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetAttachments() *AttachmentsAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Attachments); ok {
+			return x.Attachments
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5566,6 +5592,10 @@ type ReadResponse_Review struct {
 	Review *ReviewAnswer `protobuf:"bytes,134,opt,name=review,proto3,oneof"`
 }
 
+type ReadResponse_Attachments struct {
+	Attachments *AttachmentsAnswer `protobuf:"bytes,135,opt,name=attachments,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -5671,6 +5701,8 @@ func (*ReadResponse_Logs) isReadResponse_Answer() {}
 func (*ReadResponse_Runs) isReadResponse_Answer() {}
 
 func (*ReadResponse_Review) isReadResponse_Answer() {}
+
+func (*ReadResponse_Attachments) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6486,26 +6518,29 @@ func (x *RemovedCount) GetIncomplete() bool {
 }
 
 type ItemResult struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Key            string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Input          []byte                 `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`   // the value that was posted
-	Result         []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // empty: it was completed without one, or result_gone
-	ResultRef      string                 `protobuf:"bytes,4,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`
-	InputGone      bool                   `protobuf:"varint,5,opt,name=input_gone,json=inputGone,proto3" json:"input_gone,omitempty"` // the board no longer has that version
-	ResultGone     bool                   `protobuf:"varint,6,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
-	Worker         string                 `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
-	Attempts       uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	DoneWallMs     int64                  `protobuf:"varint,9,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
-	WorkMs         int64                  `protobuf:"varint,10,opt,name=work_ms,json=workMs,proto3" json:"work_ms,omitempty"`          // from the last claim to the completion
-	PostedPos      uint64                 `protobuf:"varint,11,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // its place in the order of posting; 0: it was posted at feature level 1, or never
-	Status         pb.ItemStatus          `protobuf:"varint,12,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
-	Reason         string                 `protobuf:"bytes,13,opt,name=reason,proto3" json:"reason,omitempty"` // why its last attempt failed, or why it is parked
-	Generation     uint64                 `protobuf:"varint,14,opt,name=generation,proto3" json:"generation,omitempty"`
-	BlockedBy      []string               `protobuf:"bytes,15,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                 // the first three items that it still needs
-	ResultWithheld bool                   `protobuf:"varint,16,opt,name=result_withheld,json=resultWithheld,proto3" json:"result_withheld,omitempty"` // the result is stored under a key that the caller's credential does not reach
-	Landing        *Landing               `protobuf:"bytes,17,opt,name=landing,proto3" json:"landing,omitempty"`                                      // under work --git
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Key              string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Input            []byte                 `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`   // the value that was posted
+	Result           []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // empty: it was completed without one, or result_gone
+	ResultRef        string                 `protobuf:"bytes,4,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`
+	InputGone        bool                   `protobuf:"varint,5,opt,name=input_gone,json=inputGone,proto3" json:"input_gone,omitempty"` // the board no longer has that version
+	ResultGone       bool                   `protobuf:"varint,6,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
+	Worker           string                 `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
+	Attempts         uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	DoneWallMs       int64                  `protobuf:"varint,9,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
+	WorkMs           int64                  `protobuf:"varint,10,opt,name=work_ms,json=workMs,proto3" json:"work_ms,omitempty"`          // from the last claim to the completion
+	PostedPos        uint64                 `protobuf:"varint,11,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // its place in the order of posting; 0: it was posted at feature level 1, or never
+	Status           pb.ItemStatus          `protobuf:"varint,12,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
+	Reason           string                 `protobuf:"bytes,13,opt,name=reason,proto3" json:"reason,omitempty"` // why its last attempt failed, or why it is parked
+	Generation       uint64                 `protobuf:"varint,14,opt,name=generation,proto3" json:"generation,omitempty"`
+	BlockedBy        []string               `protobuf:"bytes,15,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                 // the first three items that it still needs
+	ResultWithheld   bool                   `protobuf:"varint,16,opt,name=result_withheld,json=resultWithheld,proto3" json:"result_withheld,omitempty"` // the result is stored under a key that the caller's credential does not reach
+	Landing          *Landing               `protobuf:"bytes,17,opt,name=landing,proto3" json:"landing,omitempty"`                                      // under work --git
+	Attachments      []*pb.Attachment       `protobuf:"bytes,18,rep,name=attachments,proto3" json:"attachments,omitempty"`                              // of result_ref
+	InputAttachments []*pb.Attachment       `protobuf:"bytes,19,rep,name=input_attachments,json=inputAttachments,proto3" json:"input_attachments,omitempty"`
+	InputRef         string                 `protobuf:"bytes,20,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // with input_attachments: key@version
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ItemResult) Reset() {
@@ -6655,6 +6690,27 @@ func (x *ItemResult) GetLanding() *Landing {
 		return x.Landing
 	}
 	return nil
+}
+
+func (x *ItemResult) GetAttachments() []*pb.Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *ItemResult) GetInputAttachments() []*pb.Attachment {
+	if x != nil {
+		return x.InputAttachments
+	}
+	return nil
+}
+
+func (x *ItemResult) GetInputRef() string {
+	if x != nil {
+		return x.InputRef
+	}
+	return ""
 }
 
 type EventsAnswer struct {
@@ -6813,9 +6869,10 @@ type StatsAnswer struct {
 	Advice              []string               `protobuf:"bytes,8,rep,name=advice,proto3" json:"advice,omitempty"`
 	ReadPairs           []*pb.ReadPair         `protobuf:"bytes,9,rep,name=read_pairs,json=readPairs,proto3" json:"read_pairs,omitempty"` // those that read most first, at most 100
 	Spaces              []*SpaceStats          `protobuf:"bytes,20,rep,name=spaces,proto3" json:"spaces,omitempty"`
-	RoomUses            []*RoomUse             `protobuf:"bytes,21,rep,name=room_uses,json=roomUses,proto3" json:"room_uses,omitempty"`                   // with StatsQuery.room: the largest first, at most 20
-	MemoryBytes         uint64                 `protobuf:"varint,22,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`         // what the board counts against the memory budget
-	AdviceWordings      []*pb.Wording          `protobuf:"bytes,23,rep,name=advice_wordings,json=adviceWordings,proto3" json:"advice_wordings,omitempty"` // each line of advice as data
+	RoomUses            []*RoomUse             `protobuf:"bytes,21,rep,name=room_uses,json=roomUses,proto3" json:"room_uses,omitempty"`                       // with StatsQuery.room: the largest first, at most 20
+	MemoryBytes         uint64                 `protobuf:"varint,22,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`             // what the board counts against the memory budget
+	AdviceWordings      []*pb.Wording          `protobuf:"bytes,23,rep,name=advice_wordings,json=adviceWordings,proto3" json:"advice_wordings,omitempty"`     // each line of advice as data
+	AttachmentBytes     uint64                 `protobuf:"varint,24,opt,name=attachment_bytes,json=attachmentBytes,proto3" json:"attachment_bytes,omitempty"` // what counts against max_board_attachment_bytes
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -6939,6 +6996,13 @@ func (x *StatsAnswer) GetAdviceWordings() []*pb.Wording {
 		return x.AdviceWordings
 	}
 	return nil
+}
+
+func (x *StatsAnswer) GetAttachmentBytes() uint64 {
+	if x != nil {
+		return x.AttachmentBytes
+	}
+	return 0
 }
 
 // Room is what a board can still take, in the bytes that live_bytes counts. A post fits if its bytes are at most
@@ -10343,6 +10407,7 @@ type NodeState struct {
 	Backups            *BackupState           `protobuf:"bytes,32,opt,name=backups,proto3" json:"backups,omitempty"`                                                 // unset: it takes no scheduled backups
 	CertificateWarning string                 `protobuf:"bytes,33,opt,name=certificate_warning,json=certificateWarning,proto3" json:"certificate_warning,omitempty"` // why its certificate needs an operator; "": it does not
 	RoundTrips         []*RoundTrip           `protobuf:"bytes,34,rep,name=round_trips,json=roundTrips,proto3" json:"round_trips,omitempty"`                         // to the other members; empty from a node that does not measure them
+	Attachments        *AttachmentStoreState  `protobuf:"bytes,35,opt,name=attachments,proto3" json:"attachments,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -10625,6 +10690,13 @@ func (x *NodeState) GetCertificateWarning() string {
 func (x *NodeState) GetRoundTrips() []*RoundTrip {
 	if x != nil {
 		return x.RoundTrips
+	}
+	return nil
+}
+
+func (x *NodeState) GetAttachments() *AttachmentStoreState {
+	if x != nil {
+		return x.Attachments
 	}
 	return nil
 }
@@ -11316,6 +11388,7 @@ type SettingsRequest struct {
 	GraceMs           *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
 	IdempotencyKey    string                 `protobuf:"bytes,2,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	MemoryBudgetBytes *uint64                `protobuf:"varint,3,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3,oneof" json:"memory_budget_bytes,omitempty"` // 0: it follows the smallest member's memory
+	AttachmentGraceMs *int64                 `protobuf:"varint,4,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3,oneof" json:"attachment_grace_ms,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -11371,13 +11444,21 @@ func (x *SettingsRequest) GetMemoryBudgetBytes() uint64 {
 	return 0
 }
 
+func (x *SettingsRequest) GetAttachmentGraceMs() int64 {
+	if x != nil && x.AttachmentGraceMs != nil {
+		return *x.AttachmentGraceMs
+	}
+	return 0
+}
+
 type SettingsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	GraceMs       int64                  `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
-	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
-	Memory        *MemoryBudget          `protobuf:"bytes,3,opt,name=memory,proto3" json:"memory,omitempty"` // unset below feature level 3
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	GraceMs           int64                  `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
+	Level             uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
+	Memory            *MemoryBudget          `protobuf:"bytes,3,opt,name=memory,proto3" json:"memory,omitempty"`                                                   // unset below feature level 3
+	AttachmentGraceMs int64                  `protobuf:"varint,4,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3" json:"attachment_grace_ms,omitempty"` // 0 below feature level 4
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SettingsResponse) Reset() {
@@ -11429,6 +11510,13 @@ func (x *SettingsResponse) GetMemory() *MemoryBudget {
 		return x.Memory
 	}
 	return nil
+}
+
+func (x *SettingsResponse) GetAttachmentGraceMs() int64 {
+	if x != nil {
+		return x.AttachmentGraceMs
+	}
+	return 0
 }
 
 type SnapshotRequest struct {
@@ -12721,7 +12809,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1atransport/pb/landing.proto\x1a\x15fsm/pb/attempts.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -12733,7 +12821,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x92\x18\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xd7\x18\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -12801,7 +12889,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\btriggers\x18\x83\x01 \x01(\v2\x1b.raftboard.v1.TriggersQueryH\x00R\btriggers\x12.\n" +
 	"\x04logs\x18\x84\x01 \x01(\v2\x17.raftboard.v1.LogsQueryH\x00R\x04logs\x12.\n" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x17.raftboard.v1.RunsQueryH\x00R\x04runs\x124\n" +
-	"\x06review\x18\x86\x01 \x01(\v2\x19.raftboard.v1.ReviewQueryH\x00R\x06reviewB\a\n" +
+	"\x06review\x18\x86\x01 \x01(\v2\x19.raftboard.v1.ReviewQueryH\x00R\x06review\x12C\n" +
+	"\vattachments\x18\x87\x01 \x01(\v2\x1e.raftboard.v1.AttachmentsQueryH\x00R\vattachmentsB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -13071,7 +13160,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x8a\x19\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xd0\x19\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -13139,7 +13228,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\btriggers\x18\x83\x01 \x01(\v2\x1c.raftboard.v1.TriggersAnswerH\x00R\btriggers\x12/\n" +
 	"\x04logs\x18\x84\x01 \x01(\v2\x18.raftboard.v1.LogsAnswerH\x00R\x04logs\x12/\n" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x18.raftboard.v1.RunsAnswerH\x00R\x04runs\x125\n" +
-	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06reviewB\b\n" +
+	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06review\x12D\n" +
+	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachmentsB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -13216,7 +13306,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xa2\x04\n" +
+	"incomplete\"\xce\x05\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -13244,7 +13334,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"blocked_by\x18\x0f \x03(\tR\tblockedBy\x12'\n" +
 	"\x0fresult_withheld\x18\x10 \x01(\bR\x0eresultWithheld\x12/\n" +
-	"\alanding\x18\x11 \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\x96\x01\n" +
+	"\alanding\x18\x11 \x01(\v2\x15.raftboard.v1.LandingR\alanding\x12@\n" +
+	"\vattachments\x18\x12 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12K\n" +
+	"\x11input_attachments\x18\x13 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\x10inputAttachments\x12\x1b\n" +
+	"\tinput_ref\x18\x14 \x01(\tR\binputRef\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -13256,7 +13349,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06counts\x18\x02 \x03(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x16\n" +
 	"\x06digest\x18\x03 \x01(\fR\x06digest\x127\n" +
 	"\bbacklogs\x18\x04 \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\x12&\n" +
-	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\"\xf3\x04\n" +
+	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\"\x9e\x05\n" +
 	"\vStatsAnswer\x128\n" +
 	"\bcounters\x18\x01 \x01(\v2\x1c.raftboard.board.v1.CountersR\bcounters\x12C\n" +
 	"\n" +
@@ -13275,7 +13368,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06spaces\x18\x14 \x03(\v2\x18.raftboard.v1.SpaceStatsR\x06spaces\x122\n" +
 	"\troom_uses\x18\x15 \x03(\v2\x15.raftboard.v1.RoomUseR\broomUses\x12!\n" +
 	"\fmemory_bytes\x18\x16 \x01(\x04R\vmemoryBytes\x12D\n" +
-	"\x0fadvice_wordings\x18\x17 \x03(\v2\x1b.raftboard.board.v1.WordingR\x0eadviceWordings\"\x7f\n" +
+	"\x0fadvice_wordings\x18\x17 \x03(\v2\x1b.raftboard.board.v1.WordingR\x0eadviceWordings\x12)\n" +
+	"\x10attachment_bytes\x18\x18 \x01(\x04R\x0fattachmentBytes\"\x7f\n" +
 	"\x04Room\x12\x1f\n" +
 	"\vboard_bytes\x18\x01 \x01(\x04R\n" +
 	"boardBytes\x12&\n" +
@@ -13556,7 +13650,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
-	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\x93\t\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xd9\t\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13596,7 +13690,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\abackups\x18  \x01(\v2\x19.raftboard.v1.BackupStateR\abackups\x12/\n" +
 	"\x13certificate_warning\x18! \x01(\tR\x12certificateWarning\x128\n" +
 	"\vround_trips\x18\" \x03(\v2\x17.raftboard.v1.RoundTripR\n" +
-	"roundTrips\"V\n" +
+	"roundTrips\x12D\n" +
+	"\vattachments\x18# \x01(\v2\".raftboard.v1.AttachmentStoreStateR\vattachments\"V\n" +
 	"\tRoundTrip\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x0e\n" +
 	"\x02ms\x18\x02 \x01(\x01R\x02ms\x12 \n" +
@@ -13634,17 +13729,20 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0fStepDownRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\"@\n" +
 	"\x10StepDownResponse\x12,\n" +
-	"\x06leader\x18\x01 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\"\xb4\x01\n" +
+	"\x06leader\x18\x01 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\"\x81\x02\n" +
 	"\x0fSettingsRequest\x12\x1e\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01\x12'\n" +
 	"\x0fidempotency_key\x18\x02 \x01(\tR\x0eidempotencyKey\x123\n" +
-	"\x13memory_budget_bytes\x18\x03 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01B\v\n" +
+	"\x13memory_budget_bytes\x18\x03 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01\x123\n" +
+	"\x13attachment_grace_ms\x18\x04 \x01(\x03H\x02R\x11attachmentGraceMs\x88\x01\x01B\v\n" +
 	"\t_grace_msB\x16\n" +
-	"\x14_memory_budget_bytes\"w\n" +
+	"\x14_memory_budget_bytesB\x16\n" +
+	"\x14_attachment_grace_ms\"\xa7\x01\n" +
 	"\x10SettingsResponse\x12\x19\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03R\agraceMs\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x122\n" +
-	"\x06memory\x18\x03 \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\"'\n" +
+	"\x06memory\x18\x03 \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\x12.\n" +
+	"\x13attachment_grace_ms\x18\x04 \x01(\x03R\x11attachmentGraceMs\"'\n" +
 	"\x0fSnapshotRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"M\n" +
 	"\rSnapshotChunk\x12\x14\n" +
@@ -13798,234 +13896,238 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
 var file_transport_pb_service_proto_goTypes = []any{
-	(Consistency)(0),           // 0: raftboard.v1.Consistency
-	(Change)(0),                // 1: raftboard.v1.Change
-	(*Leader)(nil),             // 2: raftboard.v1.Leader
-	(*ApplyRequest)(nil),       // 3: raftboard.v1.ApplyRequest
-	(*ApplyResponse)(nil),      // 4: raftboard.v1.ApplyResponse
-	(*ReadRequest)(nil),        // 5: raftboard.v1.ReadRequest
-	(*GetQuery)(nil),           // 6: raftboard.v1.GetQuery
-	(*HistoryQuery)(nil),       // 7: raftboard.v1.HistoryQuery
-	(*ListQuery)(nil),          // 8: raftboard.v1.ListQuery
-	(*DumpQuery)(nil),          // 9: raftboard.v1.DumpQuery
-	(*LeasesQuery)(nil),        // 10: raftboard.v1.LeasesQuery
-	(*EventsQuery)(nil),        // 11: raftboard.v1.EventsQuery
-	(*QueueQuery)(nil),         // 12: raftboard.v1.QueueQuery
-	(*RulesQuery)(nil),         // 13: raftboard.v1.RulesQuery
-	(*RulesAnswer)(nil),        // 14: raftboard.v1.RulesAnswer
-	(*RuleRow)(nil),            // 15: raftboard.v1.RuleRow
-	(*EndingsQuery)(nil),       // 16: raftboard.v1.EndingsQuery
-	(*EndingsAnswer)(nil),      // 17: raftboard.v1.EndingsAnswer
-	(*ResultsQuery)(nil),       // 18: raftboard.v1.ResultsQuery
-	(*SearchQuery)(nil),        // 19: raftboard.v1.SearchQuery
-	(*FailuresQuery)(nil),      // 20: raftboard.v1.FailuresQuery
-	(*GraphQuery)(nil),         // 21: raftboard.v1.GraphQuery
-	(*WorkersQuery)(nil),       // 22: raftboard.v1.WorkersQuery
-	(*ActivityQuery)(nil),      // 23: raftboard.v1.ActivityQuery
-	(*ForecastQuery)(nil),      // 24: raftboard.v1.ForecastQuery
-	(*SearchAnswer)(nil),       // 25: raftboard.v1.SearchAnswer
-	(*SearchRow)(nil),          // 26: raftboard.v1.SearchRow
-	(*Preview)(nil),            // 27: raftboard.v1.Preview
-	(*FailuresAnswer)(nil),     // 28: raftboard.v1.FailuresAnswer
-	(*FailureGroup)(nil),       // 29: raftboard.v1.FailureGroup
-	(*GraphAnswer)(nil),        // 30: raftboard.v1.GraphAnswer
-	(*GraphNode)(nil),          // 31: raftboard.v1.GraphNode
-	(*GraphEdge)(nil),          // 32: raftboard.v1.GraphEdge
-	(*WorkersAnswer)(nil),      // 33: raftboard.v1.WorkersAnswer
-	(*WorkerRow)(nil),          // 34: raftboard.v1.WorkerRow
-	(*ActivityAnswer)(nil),     // 35: raftboard.v1.ActivityAnswer
-	(*ActivityPoint)(nil),      // 36: raftboard.v1.ActivityPoint
-	(*ForecastAnswer)(nil),     // 37: raftboard.v1.ForecastAnswer
-	(*Forecast)(nil),           // 38: raftboard.v1.Forecast
-	(*DesksQuery)(nil),         // 39: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),        // 40: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),      // 41: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),         // 42: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),        // 43: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),          // 44: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),         // 45: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),       // 46: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),          // 47: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),           // 48: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),       // 49: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),          // 50: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),         // 51: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),     // 52: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),        // 53: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),        // 54: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),    // 55: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),   // 56: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),         // 57: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),       // 58: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),          // 59: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),      // 60: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),           // 61: raftboard.v1.ListItem
-	(*ListAnswer)(nil),         // 62: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),         // 63: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),       // 64: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),           // 65: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),        // 66: raftboard.v1.QueueAnswer
-	(*ResultsAnswer)(nil),      // 67: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),       // 68: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),         // 69: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),       // 70: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),     // 71: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),        // 72: raftboard.v1.StatsAnswer
-	(*Room)(nil),               // 73: raftboard.v1.Room
-	(*RoomUse)(nil),            // 74: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),         // 75: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 76: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 77: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 78: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 79: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 80: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 81: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 82: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 83: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 84: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 85: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 86: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 87: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 88: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 89: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 90: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 91: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 92: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 93: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 94: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 95: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 96: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 97: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 98: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 99: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 100: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 101: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 102: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 103: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 104: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 105: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 106: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 107: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 108: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 109: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 110: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 111: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 112: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 113: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),       // 114: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),          // 115: raftboard.v1.NodeState
-	(*RoundTrip)(nil),          // 116: raftboard.v1.RoundTrip
-	(*BackupState)(nil),        // 117: raftboard.v1.BackupState
-	(*NodesRequest)(nil),       // 118: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 119: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 120: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 121: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 122: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 123: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 124: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 125: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 126: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 127: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 128: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 129: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 130: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 131: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 132: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 133: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 134: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 135: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 136: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 137: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 138: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 139: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 140: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 141: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 142: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 143: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 144: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 145: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 146: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 147: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 148: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 149: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 150: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 151: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 152: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 153: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 154: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 155: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 156: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 157: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 158: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 159: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 160: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 161: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 162: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 163: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 164: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 165: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),         // 166: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),          // 167: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),         // 168: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),           // 169: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),          // 170: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),      // 171: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),          // 172: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),          // 173: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),        // 174: raftboard.v1.ReviewQuery
-	(pb.LeaseState)(0),         // 175: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 176: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 177: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 178: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 179: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),         // 180: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),         // 181: raftboard.v1.ProcessRow
-	(*pb.Execution)(nil),       // 182: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 183: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 184: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 185: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 186: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 187: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 188: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 189: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 190: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 191: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 192: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 193: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),        // 194: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),         // 195: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),        // 196: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),          // 197: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),         // 198: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),     // 199: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),         // 200: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),         // 201: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),       // 202: raftboard.v1.ReviewAnswer
-	(*pb.Entry)(nil),           // 203: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 204: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 205: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 206: raftboard.board.v1.Mark
-	(*AttemptRow)(nil),         // 207: raftboard.v1.AttemptRow
-	(*Landing)(nil),            // 208: raftboard.v1.Landing
-	(*pb.Count)(nil),           // 209: raftboard.board.v1.Count
-	(*pb.Event)(nil),           // 210: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 211: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 212: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 213: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 214: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 215: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 216: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 217: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 218: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 219: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 220: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 221: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 222: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 223: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 224: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 225: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 226: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 227: raftboard.board.v1.Actor
+	(Consistency)(0),             // 0: raftboard.v1.Consistency
+	(Change)(0),                  // 1: raftboard.v1.Change
+	(*Leader)(nil),               // 2: raftboard.v1.Leader
+	(*ApplyRequest)(nil),         // 3: raftboard.v1.ApplyRequest
+	(*ApplyResponse)(nil),        // 4: raftboard.v1.ApplyResponse
+	(*ReadRequest)(nil),          // 5: raftboard.v1.ReadRequest
+	(*GetQuery)(nil),             // 6: raftboard.v1.GetQuery
+	(*HistoryQuery)(nil),         // 7: raftboard.v1.HistoryQuery
+	(*ListQuery)(nil),            // 8: raftboard.v1.ListQuery
+	(*DumpQuery)(nil),            // 9: raftboard.v1.DumpQuery
+	(*LeasesQuery)(nil),          // 10: raftboard.v1.LeasesQuery
+	(*EventsQuery)(nil),          // 11: raftboard.v1.EventsQuery
+	(*QueueQuery)(nil),           // 12: raftboard.v1.QueueQuery
+	(*RulesQuery)(nil),           // 13: raftboard.v1.RulesQuery
+	(*RulesAnswer)(nil),          // 14: raftboard.v1.RulesAnswer
+	(*RuleRow)(nil),              // 15: raftboard.v1.RuleRow
+	(*EndingsQuery)(nil),         // 16: raftboard.v1.EndingsQuery
+	(*EndingsAnswer)(nil),        // 17: raftboard.v1.EndingsAnswer
+	(*ResultsQuery)(nil),         // 18: raftboard.v1.ResultsQuery
+	(*SearchQuery)(nil),          // 19: raftboard.v1.SearchQuery
+	(*FailuresQuery)(nil),        // 20: raftboard.v1.FailuresQuery
+	(*GraphQuery)(nil),           // 21: raftboard.v1.GraphQuery
+	(*WorkersQuery)(nil),         // 22: raftboard.v1.WorkersQuery
+	(*ActivityQuery)(nil),        // 23: raftboard.v1.ActivityQuery
+	(*ForecastQuery)(nil),        // 24: raftboard.v1.ForecastQuery
+	(*SearchAnswer)(nil),         // 25: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),            // 26: raftboard.v1.SearchRow
+	(*Preview)(nil),              // 27: raftboard.v1.Preview
+	(*FailuresAnswer)(nil),       // 28: raftboard.v1.FailuresAnswer
+	(*FailureGroup)(nil),         // 29: raftboard.v1.FailureGroup
+	(*GraphAnswer)(nil),          // 30: raftboard.v1.GraphAnswer
+	(*GraphNode)(nil),            // 31: raftboard.v1.GraphNode
+	(*GraphEdge)(nil),            // 32: raftboard.v1.GraphEdge
+	(*WorkersAnswer)(nil),        // 33: raftboard.v1.WorkersAnswer
+	(*WorkerRow)(nil),            // 34: raftboard.v1.WorkerRow
+	(*ActivityAnswer)(nil),       // 35: raftboard.v1.ActivityAnswer
+	(*ActivityPoint)(nil),        // 36: raftboard.v1.ActivityPoint
+	(*ForecastAnswer)(nil),       // 37: raftboard.v1.ForecastAnswer
+	(*Forecast)(nil),             // 38: raftboard.v1.Forecast
+	(*DesksQuery)(nil),           // 39: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),          // 40: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),        // 41: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),           // 42: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),          // 43: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),            // 44: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),           // 45: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),         // 46: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),            // 47: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),             // 48: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),         // 49: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),            // 50: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),           // 51: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),       // 52: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),          // 53: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),          // 54: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),      // 55: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),     // 56: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),           // 57: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),         // 58: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),            // 59: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),        // 60: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),             // 61: raftboard.v1.ListItem
+	(*ListAnswer)(nil),           // 62: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),           // 63: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),         // 64: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),             // 65: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),          // 66: raftboard.v1.QueueAnswer
+	(*ResultsAnswer)(nil),        // 67: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 68: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 69: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 70: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 71: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 72: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 73: raftboard.v1.Room
+	(*RoomUse)(nil),              // 74: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 75: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 76: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 77: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 78: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 79: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 80: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 81: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 82: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 83: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 84: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 85: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 86: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 87: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 88: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 89: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 90: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 91: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 92: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 93: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 94: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 95: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 96: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 97: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 98: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 99: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 100: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 101: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 102: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 103: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 104: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 105: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 106: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 107: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 108: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 109: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 110: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 111: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 112: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 113: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 114: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),            // 115: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 116: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 117: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 118: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 119: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 120: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 121: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 122: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 123: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 124: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 125: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 126: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 127: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 128: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 129: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 130: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 131: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 132: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 133: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 134: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 135: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 136: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 137: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 138: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 139: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 140: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 141: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 142: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 143: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 144: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 145: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 146: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 147: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 148: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 149: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 150: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 151: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 152: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 153: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 154: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 155: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 156: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 157: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 158: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 159: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 160: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 161: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 162: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 163: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 164: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 165: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 166: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 167: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 168: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 169: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 170: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 171: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 172: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 173: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 174: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 175: raftboard.v1.AttachmentsQuery
+	(pb.LeaseState)(0),           // 176: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 177: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 178: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 179: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 180: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),           // 181: raftboard.board.v1.ItemStatus
+	(*ProcessRow)(nil),           // 182: raftboard.v1.ProcessRow
+	(*pb.Execution)(nil),         // 183: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 184: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 185: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 186: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 187: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 188: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 189: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 190: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 191: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 192: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 193: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 194: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 195: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 196: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 197: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 198: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 199: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 200: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 201: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 202: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 203: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 204: raftboard.v1.AttachmentsAnswer
+	(*pb.Entry)(nil),             // 205: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 206: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 207: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),              // 208: raftboard.board.v1.Mark
+	(*AttemptRow)(nil),           // 209: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 210: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 211: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 212: raftboard.board.v1.Attachment
+	(*pb.Event)(nil),             // 213: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 214: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 215: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 216: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 217: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 218: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 219: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 220: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 221: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 222: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 223: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 224: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 225: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 226: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 227: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 228: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 229: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 230: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 231: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	153, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -14085,257 +14187,262 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	172, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
 	173, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
 	174, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	175, // 57: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	176, // 58: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	15,  // 59: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	177, // 60: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	178, // 61: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	179, // 62: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	26,  // 63: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	65,  // 64: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	27,  // 65: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	27,  // 66: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	27,  // 67: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	27,  // 68: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	29,  // 69: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	31,  // 70: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	32,  // 71: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	180, // 72: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	178, // 73: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	34,  // 74: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	27,  // 75: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	181, // 76: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	36,  // 77: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	38,  // 78: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	182, // 79: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	154, // 80: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 81: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	179, // 82: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	59,  // 83: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	60,  // 84: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	62,  // 85: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	63,  // 86: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	64,  // 87: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	70,  // 88: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	71,  // 89: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	72,  // 90: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	78,  // 91: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	93,  // 92: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	80,  // 93: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	82,  // 94: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	81,  // 95: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	89,  // 96: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	90,  // 97: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	77,  // 98: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	66,  // 99: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	67,  // 100: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	25,  // 101: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	84,  // 102: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	87,  // 103: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	85,  // 104: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	86,  // 105: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	88,  // 106: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	56,  // 107: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	183, // 108: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	184, // 109: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	185, // 110: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	186, // 111: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	187, // 112: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	188, // 113: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	189, // 114: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	190, // 115: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	191, // 116: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	192, // 117: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	40,  // 118: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	193, // 119: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 120: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 121: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	28,  // 122: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	30,  // 123: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	33,  // 124: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	35,  // 125: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	37,  // 126: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	194, // 127: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	195, // 128: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	196, // 129: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	197, // 130: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	198, // 131: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	199, // 132: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	200, // 133: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	201, // 134: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	202, // 135: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	203, // 136: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	204, // 137: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	205, // 138: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	206, // 139: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	203, // 140: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	206, // 141: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	61,  // 142: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	203, // 143: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	204, // 144: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	206, // 145: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	65,  // 146: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	204, // 147: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	180, // 148: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	207, // 149: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	208, // 150: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	178, // 151: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	204, // 152: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 153: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	209, // 154: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 155: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	68,  // 156: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	180, // 157: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	208, // 158: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	210, // 159: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	211, // 160: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	178, // 161: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	212, // 162: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	73,  // 163: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	213, // 164: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	178, // 165: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	210, // 166: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	214, // 167: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	75,  // 168: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	74,  // 169: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	215, // 170: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	205, // 171: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	216, // 172: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 173: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	203, // 174: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	203, // 175: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	76,  // 176: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	79,  // 177: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	217, // 178: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	206, // 179: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	203, // 180: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	206, // 181: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	83,  // 182: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	92,  // 183: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	203, // 184: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	218, // 185: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	219, // 186: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	220, // 187: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	221, // 188: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	84,  // 189: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	222, // 190: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	92,  // 191: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	91,  // 192: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	207, // 193: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	209, // 194: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	208, // 195: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	215, // 196: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	223, // 197: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	224, // 198: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	204, // 199: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 200: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 201: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	95,  // 202: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	94,  // 203: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 204: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	58,  // 205: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	97,  // 206: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	96,  // 207: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 208: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	176, // 209: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	102, // 210: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	203, // 211: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	103, // 212: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	104, // 213: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	106, // 214: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	154, // 215: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	98,  // 216: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	99,  // 217: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	105, // 218: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	210, // 219: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	203, // 220: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	109, // 221: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	110, // 222: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	111, // 223: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	225, // 224: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	217, // 225: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 226: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 227: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	79,  // 228: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	114, // 229: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	117, // 230: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	116, // 231: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	115, // 232: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 233: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 234: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 235: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	226, // 236: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	227, // 237: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	226, // 238: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 239: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	226, // 240: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 241: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	226, // 242: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	136, // 243: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	226, // 244: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	226, // 245: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 246: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	226, // 247: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	153, // 248: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	143, // 249: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	154, // 250: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 251: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	144, // 252: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	154, // 253: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 254: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 255: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 256: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 257: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 258: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 259: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 260: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 261: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	118, // 262: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	120, // 263: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	122, // 264: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	124, // 265: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	126, // 266: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	128, // 267: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	130, // 268: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	132, // 269: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	134, // 270: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	137, // 271: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	139, // 272: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	141, // 273: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	143, // 274: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	145, // 275: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	147, // 276: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	151, // 277: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	149, // 278: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 279: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 280: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 281: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 282: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 283: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 284: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 285: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	119, // 286: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	121, // 287: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	123, // 288: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	125, // 289: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	127, // 290: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	129, // 291: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	131, // 292: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	133, // 293: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	135, // 294: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	138, // 295: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	140, // 296: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	142, // 297: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	144, // 298: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	146, // 299: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	148, // 300: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	152, // 301: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	150, // 302: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	279, // [279:303] is the sub-list for method output_type
-	255, // [255:279] is the sub-list for method input_type
-	255, // [255:255] is the sub-list for extension type_name
-	255, // [255:255] is the sub-list for extension extendee
-	0,   // [0:255] is the sub-list for field type_name
+	175, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	176, // 58: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	177, // 59: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	15,  // 60: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	178, // 61: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	179, // 62: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	180, // 63: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	26,  // 64: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	65,  // 65: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	27,  // 66: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	27,  // 67: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	27,  // 68: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	27,  // 69: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	29,  // 70: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	31,  // 71: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	32,  // 72: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	181, // 73: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	179, // 74: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	34,  // 75: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	27,  // 76: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	182, // 77: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	36,  // 78: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	38,  // 79: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	183, // 80: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	154, // 81: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 82: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	180, // 83: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	59,  // 84: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	60,  // 85: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	62,  // 86: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	63,  // 87: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	64,  // 88: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	70,  // 89: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	71,  // 90: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	72,  // 91: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	78,  // 92: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	93,  // 93: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	80,  // 94: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	82,  // 95: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	81,  // 96: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	89,  // 97: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	90,  // 98: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	77,  // 99: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	66,  // 100: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	67,  // 101: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	25,  // 102: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	84,  // 103: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	87,  // 104: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	85,  // 105: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	86,  // 106: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	88,  // 107: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	56,  // 108: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	184, // 109: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	185, // 110: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	186, // 111: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	187, // 112: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	188, // 113: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	189, // 114: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	190, // 115: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	191, // 116: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	192, // 117: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	193, // 118: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	40,  // 119: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	194, // 120: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 121: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 122: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	28,  // 123: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	30,  // 124: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	33,  // 125: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	35,  // 126: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	37,  // 127: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	195, // 128: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	196, // 129: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	197, // 130: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	198, // 131: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	199, // 132: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	200, // 133: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	201, // 134: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	202, // 135: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	203, // 136: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	204, // 137: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	205, // 138: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	206, // 139: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	207, // 140: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	208, // 141: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	205, // 142: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	208, // 143: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	61,  // 144: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	205, // 145: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	206, // 146: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	208, // 147: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	65,  // 148: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	206, // 149: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	181, // 150: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	209, // 151: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	210, // 152: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	179, // 153: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	206, // 154: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 155: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	211, // 156: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	69,  // 157: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	68,  // 158: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	181, // 159: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	210, // 160: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	212, // 161: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	212, // 162: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	213, // 163: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	214, // 164: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	179, // 165: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	215, // 166: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	73,  // 167: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	216, // 168: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	179, // 169: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	213, // 170: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	217, // 171: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	75,  // 172: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	74,  // 173: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	218, // 174: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	207, // 175: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	219, // 176: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 177: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	205, // 178: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	205, // 179: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	76,  // 180: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	79,  // 181: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	220, // 182: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	208, // 183: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	205, // 184: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	208, // 185: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	83,  // 186: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	92,  // 187: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	205, // 188: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	221, // 189: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	222, // 190: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	223, // 191: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	224, // 192: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	84,  // 193: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	225, // 194: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	92,  // 195: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	91,  // 196: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	209, // 197: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	211, // 198: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	210, // 199: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	218, // 200: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	226, // 201: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	227, // 202: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	206, // 203: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 204: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 205: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	95,  // 206: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	94,  // 207: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 208: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	58,  // 209: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	97,  // 210: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	96,  // 211: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 212: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	177, // 213: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	102, // 214: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	205, // 215: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	103, // 216: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	104, // 217: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	106, // 218: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	154, // 219: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	98,  // 220: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	99,  // 221: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	105, // 222: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	213, // 223: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	205, // 224: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	109, // 225: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	110, // 226: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	111, // 227: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	228, // 228: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	220, // 229: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 230: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 231: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	79,  // 232: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	114, // 233: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	117, // 234: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	116, // 235: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	229, // 236: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	115, // 237: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 238: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 239: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 240: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	230, // 241: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	231, // 242: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	230, // 243: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 244: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	230, // 245: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 246: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	230, // 247: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	136, // 248: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	230, // 249: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	230, // 250: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 251: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	230, // 252: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	153, // 253: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	143, // 254: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	154, // 255: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 256: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	144, // 257: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	154, // 258: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 259: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 260: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 261: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 262: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 263: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 264: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 265: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 266: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	118, // 267: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	120, // 268: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	122, // 269: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	124, // 270: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	126, // 271: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	128, // 272: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	130, // 273: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	132, // 274: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	134, // 275: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	137, // 276: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	139, // 277: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	141, // 278: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	143, // 279: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	145, // 280: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	147, // 281: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	151, // 282: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	149, // 283: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 284: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 285: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 286: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 287: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 288: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 289: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 290: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	119, // 291: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	121, // 292: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	123, // 293: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	125, // 294: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	127, // 295: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	129, // 296: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	131, // 297: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	133, // 298: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	135, // 299: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	138, // 300: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	140, // 301: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	142, // 302: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	144, // 303: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	146, // 304: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	148, // 305: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	152, // 306: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	150, // 307: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	284, // [284:308] is the sub-list for method output_type
+	260, // [260:284] is the sub-list for method input_type
+	260, // [260:260] is the sub-list for extension type_name
+	260, // [260:260] is the sub-list for extension extendee
+	0,   // [0:260] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -14349,6 +14456,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_attempts_proto_init()
 	file_transport_pb_landing_proto_init()
+	file_transport_pb_attachments_proto_init()
 	file_transport_pb_service_proto_msgTypes[3].OneofWrappers = []any{
 		(*ReadRequest_Get)(nil),
 		(*ReadRequest_History)(nil),
@@ -14403,6 +14511,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Logs)(nil),
 		(*ReadRequest_Runs)(nil),
 		(*ReadRequest_Review)(nil),
+		(*ReadRequest_Attachments)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[56].OneofWrappers = []any{
@@ -14459,6 +14568,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Logs)(nil),
 		(*ReadResponse_Runs)(nil),
 		(*ReadResponse_Review)(nil),
+		(*ReadResponse_Attachments)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[92].OneofWrappers = []any{

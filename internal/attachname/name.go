@@ -1,0 +1,70 @@
+package attachname
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// MaxFiles is how many files one version of a key may have.
+	MaxFiles = 1000
+	// NeedsDir is where a job finds the files of its prerequisites, beside its own.
+	NeedsDir = "needs"
+
+	maxBytes, maxSegmentBytes = 512, 255
+)
+
+// Check says why a file cannot have this name.
+func Check(name string) error {
+	if len(name) > maxBytes {
+		return fmt.Errorf("the file name %.60q… has %d bytes, and the limit is %d", name, len(name), maxBytes)
+	}
+	if name == "" {
+		return errors.New("the file has no name")
+	}
+	if !utf8.ValidString(name) {
+		return fmt.Errorf("the file name %q is not UTF-8", name)
+	}
+	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r >= 0x7f && r <= 0x9f || r == '\\' }) {
+		return fmt.Errorf("the file name %q has a control character or a backslash", name)
+	}
+	if first, _, _ := strings.Cut(name, "/"); first == NeedsDir {
+		return fmt.Errorf("the file name %q is reserved, because a job finds the files of its prerequisites in %s/", name, NeedsDir)
+	}
+	for segment := range strings.SplitSeq(name, "/") {
+		if segment == "" || segment == "." || segment == ".." {
+			return fmt.Errorf("the file name %q is not a plain relative path, such as pages/1.png", name)
+		}
+		if len(segment) > maxSegmentBytes {
+			return fmt.Errorf("a part of the file name %q has more than %d bytes", name, maxSegmentBytes)
+		}
+	}
+	return nil
+}
+
+// CheckAll says why one version cannot have files of these names.
+func CheckAll(names []string) error {
+	if len(names) > MaxFiles {
+		return fmt.Errorf("there are %d files, and the limit is %d", len(names), MaxFiles)
+	}
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		if err := Check(name); err != nil {
+			return err
+		}
+		if seen[name] {
+			return fmt.Errorf("two files have the name %q", name)
+		}
+		seen[name] = true
+	}
+	for _, name := range names {
+		for i := range len(name) {
+			if name[i] == '/' && seen[name[:i]] {
+				return fmt.Errorf("%q is a file, so it cannot be the directory of %q", name[:i], name)
+			}
+		}
+	}
+	return nil
+}
