@@ -31,6 +31,7 @@ func Status(s *wirepb.StatusResponse) Object {
 		o.Add("leader", Obj("node_id", l.GetNodeId(), "name", l.GetName(), "grpc_addr", l.GetGrpcAddr()))
 	}
 	o.Add("grace_ms", s.GetCluster().GetGraceMs())
+	o.AddSet("attachment_grace_ms", s.GetCluster().GetAttachmentGraceMs())
 	o.Add("level", s.GetCluster().GetLevel())
 	limited, unreachable := LevelHolders(s)
 	o.Add("level_held_by", append(append([]string{}, limited...), unreachable...))
@@ -75,6 +76,7 @@ func Node(n *wirepb.NodeState) Object {
 	if len(trips) > 0 {
 		o.Add("round_trips", trips)
 	}
+	o.AddSet("attachments", attachmentStore(n.GetAttachments()))
 	o.AddSet("note", n.GetNote())
 	return o
 }

@@ -75,6 +75,7 @@ func Watched(e *boardpb.Event, entry *boardpb.Entry, withValue, gone bool) Objec
 	o := Event(e)
 	if withValue && entry != nil {
 		o.Add("value", Raw(entry.GetValue()))
+		addAttachments(&o, "attachments", entry.GetAttachments())
 	}
 	o.AddSet("value_gone", gone)
 	return o

@@ -47,6 +47,20 @@ func Limits() []Limit {
 	}
 }
 
+// AttachmentLimits lists the limits of attachments. Unlike the others, they stay absent from settings that do not name them,
+// because a cluster below feature level 4 would refuse those settings.
+func AttachmentLimits() []Limit {
+	type s = boardpb.BoardSettings
+	return []Limit{
+		{"max_attachment_bytes", 5 << 30, math.MaxUint64, (*s).GetMaxAttachmentBytes,
+			func(b *s, n uint64) { b.MaxAttachmentBytes = &n }},
+		{"max_item_attachment_bytes", 20 << 30, math.MaxUint64, (*s).GetMaxItemAttachmentBytes,
+			func(b *s, n uint64) { b.MaxItemAttachmentBytes = &n }},
+		{"max_board_attachment_bytes", 1 << 40, math.MaxUint64, (*s).GetMaxBoardAttachmentBytes,
+			func(b *s, n uint64) { b.MaxBoardAttachmentBytes = &n }},
+	}
+}
+
 // filesOf are the settings of a board's files, made if there are none.
 func filesOf(b *boardpb.BoardSettings) *boardpb.FileSettings {
 	if b.Files == nil {
@@ -68,6 +82,9 @@ func EffectiveSettings(s *boardpb.BoardSettings) *boardpb.BoardSettings {
 	out := &boardpb.BoardSettings{Namespaces: s.GetNamespaces(), Files: proto.CloneOf(s.GetFiles()), Without: s.GetWithout()}
 	if s != nil {
 		out.KeepLogs = s.KeepLogs
+		out.MaxAttachmentBytes = s.MaxAttachmentBytes
+		out.MaxItemAttachmentBytes = s.MaxItemAttachmentBytes
+		out.MaxBoardAttachmentBytes = s.MaxBoardAttachmentBytes
 	}
 	for _, one := range Limits() {
 		one.Set(out, cmp.Or(one.Get(s), one.Default))
@@ -78,6 +95,9 @@ func EffectiveSettings(s *boardpb.BoardSettings) *boardpb.BoardSettings {
 func numbersObject(s *boardpb.BoardSettings) (o Object) {
 	for _, one := range Limits() {
 		o.Add(one.Name, one.Get(s))
+	}
+	for _, one := range AttachmentLimits() {
+		o.AddSet(one.Name, one.Get(s))
 	}
 	return o
 }

@@ -42,6 +42,9 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	o := Obj("key", item.Key, "input", Raw(item.Input), "result", Raw(item.Result), "worker", item.Worker,
 		"attempts", item.Attempts, "done_at", Time(item.DoneWallMs), "work_ms", item.WorkMs)
 	o.AddSet("result_ref", item.ResultRef)
+	addAttachments(&o, "attachments", item.Attachments)
+	addAttachments(&o, "input_attachments", item.InputAttachments)
+	o.AddSet("input_ref", item.InputRef)
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)

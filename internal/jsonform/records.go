@@ -25,6 +25,7 @@ func Entry(e *boardpb.Entry, withValue bool) Object {
 	if len(e.GetCites()) > 0 {
 		o.Add("cites", e.GetCites())
 	}
+	addAttachments(&o, "attachments", e.GetAttachments())
 	o.AddSet("generation", e.GetGeneration())
 	o.AddSet("execution", e.GetExecution())
 	o.AddSet("late", e.GetLate())
@@ -75,6 +76,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("rule", row.GetRule())
 	o.AddSet("retried", Retried(l.GetRetried()))
 	o.AddSet("time_limit_ms", l.GetTimeLimitMs())
+	o.AddSet("has_attachments", l.GetHasAttachments())
 	o.AddSet("poster", l.GetPoster())
 	o.AddSet("partial_refs", l.GetPartialRefs())
 	o.AddSet("partial_omitted", l.GetPartialOmitted())

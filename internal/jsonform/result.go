@@ -49,6 +49,7 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("previous", Previous(r.GetPrevious()))
 	o.AddSet("posted_version", r.GetPostedVersion())
 	o.AddSet("needs", Needs(r.GetNeeds()))
+	o.AddSet("has_attachments", r.GetHasAttachments())
 	o.AddSet("depth", r.GetDepth())
 	o.AddSet("retried", Retried(r.GetRetried()))
 	o.AddSet("time_limit_in_ms", r.GetTimeLimitInMs())

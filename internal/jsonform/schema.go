@@ -37,6 +37,10 @@ type Schema struct {
 	KeepLogs        *bool             `json:"keep_logs" yaml:"-" doc:"Store what jobs print. If it is absent, a new board does, and an existing one stays as it is."`
 	Members         []string          `json:"members" yaml:"members"`
 	Namespaces      []schemaNamespace `json:"namespaces" yaml:"namespaces"`
+
+	MaxAttachmentBytes      *units.Bytes `json:"max_attachment_bytes" yaml:"max_attachment_bytes" doc:"Of one attached file. 0 is the default. If it is absent, it stays as it is."`
+	MaxItemAttachmentBytes  *units.Bytes `json:"max_item_attachment_bytes" yaml:"max_item_attachment_bytes" doc:"Of the files of one version. 0 is the default. If it is absent, it stays as it is."`
+	MaxBoardAttachmentBytes *units.Bytes `json:"max_board_attachment_bytes" yaml:"max_board_attachment_bytes" doc:"Of all different attached files. 0 is the default. If it is absent, it stays as it is."`
 }
 
 type schemaNamespace struct {
@@ -63,7 +67,10 @@ func (f *Schema) Settings() (s *boardpb.BoardSettings, err error) {
 		Writes: f.FileWrites, WindowMs: uint32(f.FileWindowMS), MaxWaitMs: uint32(f.MaxFileWaitMS), AnyRate: f.AnyFileRate == 1, Members: f.Members}
 	s = &boardpb.BoardSettings{MaxValueBytes: uint64(f.MaxValueBytes), MaxBoardBytes: uint64(f.MaxBoardBytes),
 		HistoryVersions: f.HistoryVersions, MaxChanges: f.MaxChanges, MaxNotes: f.MaxNotes, MaxChangeAgeMs: int64(f.MaxChangeAgeMS),
-		MaxTombstones: f.MaxTombstones, MaxAudit: f.MaxAudit, ConflictNames: f.ConflictNames, LeaseStates: f.LeaseStates, Files: files, KeepLogs: f.KeepLogs}
+		MaxTombstones: f.MaxTombstones, MaxAudit: f.MaxAudit, ConflictNames: f.ConflictNames, LeaseStates: f.LeaseStates, Files: files, KeepLogs: f.KeepLogs,
+		MaxAttachmentBytes:      (*uint64)(f.MaxAttachmentBytes),
+		MaxItemAttachmentBytes:  (*uint64)(f.MaxItemAttachmentBytes),
+		MaxBoardAttachmentBytes: (*uint64)(f.MaxBoardAttachmentBytes)}
 	if s.Without, err = ParseSurfaces(f.Without); err != nil {
 		return nil, err
 	}

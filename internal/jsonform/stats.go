@@ -31,6 +31,7 @@ func Stats(board string, rev uint64, s *wirepb.StatsAnswer) Object {
 		"cross_reads", c.GetCrossReads(), "reads_dropped", c.GetReadsDropped(), "read_pairs", pairs,
 		"newest_persistent_conflicts", conflicts, "advice", append([]string{}, s.GetAdvice()...))
 	o.AddSet("cancelled", CancelledNow(s))
+	o.AddSet("attachment_bytes", s.GetAttachmentBytes())
 	return o
 }
 

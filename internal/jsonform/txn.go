@@ -47,14 +47,15 @@ type (
 		FileRename     *boardpb.FileRename     `json:"file_rename"`
 	}
 	txnWrite struct {
-		Key        string          `json:"key"`
-		Value      json.RawMessage `json:"value"`
-		IfVersion  json.RawMessage `json:"if_version" doc:"The version that was read, or \"*\" to overwrite."`
-		Generation uint64          `json:"generation"`
-		Source     string          `json:"source"`
-		ForClaim   *txnLease       `json:"for_claim"`
-		Cites      []string        `json:"cites"`
-		Summary    string          `json:"summary"`
+		Key         string          `json:"key"`
+		Value       json.RawMessage `json:"value"`
+		IfVersion   json.RawMessage `json:"if_version" doc:"The version that was read, or \"*\" to overwrite."`
+		Generation  uint64          `json:"generation"`
+		Source      string          `json:"source"`
+		ForClaim    *txnLease       `json:"for_claim"`
+		Cites       []string        `json:"cites"`
+		Summary     string          `json:"summary"`
+		Attachments Uploads         `json:"attachments"`
 	}
 	txnDelete struct {
 		Key        string  `json:"key"`
@@ -74,11 +75,12 @@ type (
 		RetryAfterMS int64  `json:"retry_after_ms"`
 	}
 	txnComplete struct {
-		Key        string          `json:"key"`
-		Generation uint64          `json:"generation"`
-		Result     json.RawMessage `json:"result"`
-		ResultsKey string          `json:"results_key"`
-		Cites      []string        `json:"cites"`
+		Key         string          `json:"key"`
+		Generation  uint64          `json:"generation"`
+		Result      json.RawMessage `json:"result"`
+		ResultsKey  string          `json:"results_key"`
+		Cites       []string        `json:"cites"`
+		Attachments Uploads         `json:"attachments"`
 	}
 	txnFail struct {
 		Key          string `json:"key"`
@@ -176,7 +178,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	out = &boardpb.TxnOp{}
 	if w := o.Set; w != nil {
 		set := &boardpb.Set{Key: w.Key, Value: w.Value, Generation: w.Generation, Source: w.Source, ForClaim: w.ForClaim.ref(),
-			Cites: w.Cites, Summary: w.Summary}
+			Cites: w.Cites, Summary: w.Summary, Attachments: w.Attachments.Messages()}
 		out.Op, n = &boardpb.TxnOp_Set{Set: set}, n+1
 	}
 	if w := o.Append; w != nil {
@@ -184,7 +186,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 			return out, 0
 		}
 		out.Op, n = &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: w.Key, Value: w.Value, Generation: w.Generation,
-			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary}}, n+1
+			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary, Attachments: w.Attachments.Messages()}}, n+1
 	}
 	if d := o.Delete; d != nil {
 		out.Op, n = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, Generation: d.Generation}}, n+1
@@ -198,7 +200,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	}
 	if c := o.Complete; c != nil {
 		out.Op, n = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,
-			ResultsKey: c.ResultsKey, Cites: c.Cites}}, n+1
+			ResultsKey: c.ResultsKey, Cites: c.Cites, Attachments: c.Attachments.Messages()}}, n+1
 	}
 	if f := o.Fail; f != nil {
 		out.Op, n = &boardpb.TxnOp_Fail{Fail: &boardpb.Fail{Key: f.Key, Generation: f.Generation, Reason: f.Reason,

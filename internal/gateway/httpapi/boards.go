@@ -14,6 +14,9 @@ func boardAdminRoutes() group {
 	for _, limit := range jsonform.Limits() {
 		limits += limit.Name + ":int "
 	}
+	for _, limit := range jsonform.AttachmentLimits() {
+		limits += limit.Name + "?:int "
+	}
 	return group{name: "boards", about: "Boards as a whole. Every change takes the role operator.", routes: []route{
 		{method: "GET", path: "/v1/boards", id: "listBoards", summary: "List the boards",
 			handler: handle(listBoards), answer: "boards:[BoardRow]"},

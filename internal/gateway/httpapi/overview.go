@@ -24,7 +24,7 @@ func overviewRoutes() group {
 			handler: handle(getPrompt), answer: "board text"},
 	}, shapes: shapes{
 		"Stats": `board rev:int oldest_rev:int keys:int bytes:int loops_active:int sets:int appends:int deletes:int conflicts:int
-			conflict_rate:number persistent_conflicts:int claims:int reclaims:int expiries:int late_renewals:int completes:int
+			attachment_bytes?:int conflict_rate:number persistent_conflicts:int claims:int reclaims:int expiries:int late_renewals:int completes:int
 			fence_rejections:int refusals:int notes_suppressed:int parked:int parks:int namespaces:[NamespaceStats] cross_reads:int
 			reads_dropped:int read_pairs:[ReadPair] newest_persistent_conflicts:[Event] advice:[string] cancelled?:int`,
 		"NamespaceStats": `...Counts conflicts?:int reclaims?:int expiries?:int heard_afterwards?:int fence_rejections?:int samples?:int

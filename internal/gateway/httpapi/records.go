@@ -9,7 +9,7 @@ func recordShapes() shapes {
 			previous?:[Previous] posted_version?:int needs?:[Need] your_lease?:Ended counts?:Counts next?:int ended?:[Ended]
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of?
-			depth?:int retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]`,
+			has_attachments?:bool depth?:int retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref?",
 		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] input_ref? outdated_refs?:[string] partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
@@ -23,14 +23,15 @@ func recordShapes() shapes {
 		"FileRow":  "id path version:int author",
 		"LeaseRef": "key generation:int",
 		"Entry": `key version:int rev:int deleted?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
-			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef`,
+			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef attachments?:[Attachment]`,
+		"Attachment":   "name size:int sha256",
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
 			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?
-			path? item? running?:Attempt landing?:Landing`,
+			path? item? running?:Attempt landing?:Landing has_attachments?:bool`,
 		"Landing": "stage branch generation:int since:time commit? files?:[string] files_changed?:int problem? ref? only_on? command? sent_back?:bool",
 		"Event": `rev:int sub:int time:time t_ms:int kind key? author? acting_for? loop? execution? seq?:int idempotency_key?
 			version?:int prior_version?:int generation?:int prior_generation?:int holder? cause? code? reason? to? call_id? label?

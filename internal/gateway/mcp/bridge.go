@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
 	"raftboard/internal/secrets"
@@ -39,6 +40,8 @@ type Bridge struct {
 
 	// Item is set instead of Agent if a worker started the agent. The bridge then works in the worker's loop, on this item alone.
 	Item *lease.Handle
+	// Outputs, if set, uploads the files that bb_finish attaches when it completes Item.
+	Outputs func(context.Context, *client.Board) ([]*boardpb.Attachment, error)
 }
 
 // mask hides what a worker would. A token that cannot be read is no reason to lose the text.
@@ -92,6 +95,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	if b.Item != nil {
 		s.agent.Item, s.agent.Loop, s.agent.Agent = b.Item, b.Item.Loop, ""
+		s.agent.Outputs = b.Outputs
 	}
 
 	var renewing sync.WaitGroup

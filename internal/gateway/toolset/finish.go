@@ -82,6 +82,11 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		if in.Content != "" {
 			op.Result = jsonString(in.Content)
 		}
+		if a.Outputs != nil && h == *a.Item {
+			if op.Attachments, err = a.Outputs(ctx, a.board()); err != nil {
+				return nil, err
+			}
+		}
 		if res, err = a.Loops.Complete(ctx, a.Caller, h, op); err == nil && attempttext.Offered(res) {
 			return ok("%s", offeredText(h.Key))
 		}

@@ -1,0 +1,56 @@
+package jsonform
+
+import (
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Attachment is one file of a version. It leaves out the ticket, which only the answer to an upload shows.
+func Attachment(a *boardpb.Attachment) Object {
+	return Obj("name", a.GetName(), "size", a.GetSize(), "sha256", a.GetSha256())
+}
+
+// Attachments lists the files of a version.
+func Attachments(files []*boardpb.Attachment) []Object { return Each(files, Attachment) }
+
+// addAttachments is AddSet without the allocation, which every record without files would pay.
+func addAttachments(o *Object, name string, files []*boardpb.Attachment) {
+	if len(files) > 0 {
+		o.Add(name, Attachments(files))
+	}
+}
+
+// AttachmentsRow is a version with its files.
+func AttachmentsRow(row *wirepb.AttachmentsRow) Object {
+	o := Obj("ref", row.GetRef())
+	o.AddSet("prerequisite", row.GetPrerequisite())
+	o.Add("attachments", Attachments(row.GetAttachments()))
+	o.AddSet("withheld", row.GetWithheld())
+	return o
+}
+
+func attachmentStore(s *wirepb.AttachmentStoreState) Object {
+	if s == nil {
+		return nil
+	}
+	o := Obj("location", s.Location, "configured", s.Configured, "files", s.Files, "bytes", s.Bytes)
+	o.AddSet("problem", s.Problem)
+	o.AddSet("detail", s.Detail)
+	return o
+}
+
+// Uploads is the written form of the files that a write attaches.
+type Uploads []struct {
+	Name   string `json:"name" required:"true" doc:"A relative path. It may differ from the name in the upload."`
+	Size   uint64 `json:"size" required:"true"`
+	SHA256 string `json:"sha256" required:"true"`
+	Ticket string `json:"ticket" doc:"From the answer to the upload, as proof that you have the content."`
+}
+
+// Messages returns the files as a command names them.
+func (u Uploads) Messages() (files []*boardpb.Attachment) {
+	for _, f := range u {
+		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size, Sha256: f.SHA256, Ticket: f.Ticket})
+	}
+	return files
+}
