@@ -81,6 +81,7 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
 	defer lease.endLog()
+	err = w.excuse(lease, err)
 	if err != nil && w.givesNoReason(lease, err) {
 		lease.keepCause(err)
 	} else if w.needsLog(lease, err) {
@@ -145,7 +146,7 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 			return nil, err
 		}
 		if w.claiming.Err() != nil || w.opts.LoopPerItem || w.batch != nil {
-			return lease.Complete(ctx, done.Result, done.ResultsKey)
+			return lease.complete(ctx, done)
 		}
 		next, res, err = lease.completeWith(ctx, holding, done, w.claimOp())
 		return res, err
@@ -167,6 +168,9 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	switch {
 	case lease.mayHaveEnded(err):
 		return w.lookUp(lease, err)
+	case blameless(err):
+		lease.keepCause(err)
+		return w.settle(lease, w.excuse(lease, err))
 	case errors.Is(err, ErrLimitBoardBytes):
 		w.stop(err)
 		lease.keepCause(err)

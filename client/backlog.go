@@ -234,6 +234,9 @@ func (l *backlog) id() (string, error) {
 		}
 		record = strconv.AppendInt(append(append(record[:0], item.Key...), ' '), int64(len(item.Value)), 10)
 		record = append(append(record, ' '), item.Value...)
+		for _, file := range item.Attachments { // without the ticket, which changes once the content has been deleted
+			record = fmt.Appendf(record, " %q %s", file.GetName(), file.GetSha256())
+		}
 		h.Write(record)
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16]), nil

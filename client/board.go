@@ -40,6 +40,7 @@ type Board struct {
 
 	lines       waitLines
 	sharing     sharing
+	outage      fileOutage
 	checking    bool      // checkNewLeases is due; guarded by mu
 	polling     bool      // pollEndings has a goroutine; guarded by mu
 	notCombined refusedAt // to complete and claim in one command

@@ -78,7 +78,7 @@ func (w *worker) givesNoReason(lease *Lease, err error) bool {
 		return false // see overdueWith
 	}
 	_, postpones := errors.AsType[retryAfterError](err)
-	return postpones || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil
+	return postpones || blameless(err) || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil
 }
 
 // overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.

@@ -131,6 +131,9 @@ type Client struct {
 	phaseWaits turn // has maxPhaseWaits places
 	sleptSince func(time.Time) time.Duration
 
+	uploads, downloads turn       // each has transfersAtOnce places
+	naming             sync.Mutex // held while a downloaded file takes its name
+
 	usedToken    atomic.Value // a string: that of the newest session
 	knownSecrets secrets.Known
 
@@ -180,6 +183,7 @@ func (c *Client) open() (err error) {
 
 func newClient(cfg Config) *Client {
 	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits), sleptSince: platform.SleptSince}
+	c.uploads, c.downloads = make(turn, transfersAtOnce), make(turn, transfersAtOnce)
 	base, cancel := context.WithCancel(context.Background())
 	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", featureLevel)
 	if cfg.As != "" {

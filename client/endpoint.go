@@ -64,6 +64,7 @@ type endpoint struct {
 
 	mu      sync.Mutex
 	current *session
+	files   *bulkLink     // nil until the first transfer
 	opening chan struct{} // closed when the attempt under way is over; nil: none
 	failure error         // of the last attempt
 	dialed  error         // why the last dial or handshake failed
@@ -97,8 +98,12 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 
 // newConn makes a connection to the endpoint's address. failed is told why a dial or a handshake has failed.
 func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (*grpc.ClientConn, error) {
+	return e.dial(meter, failed, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
+}
+
+func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	c, addr := e.c, e.addr
-	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), // an IPv6 zone has a %
+	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(opts, // an IPv6 zone has a %
 		grpc.WithTransportCredentials(meter.Under(c.transportCredentials(func(err error) { failed(err, true) }))),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			nc, err := c.cfg.Dialer(ctx, addr)
@@ -109,7 +114,6 @@ func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred 
 		}),
 		c.tokens().option(),
 		grpc.WithUnaryInterceptor(c.checkUnary),
-		grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // retries live in do.go alone
 		grpc.WithConnectParams(grpc.ConnectParams{
@@ -117,7 +121,7 @@ func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred 
 			MinConnectTimeout: handshakeTimeout,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: pingTimeout}),
-	)
+	)...)
 }
 
 // enter counts a stream or a call in, under which the connection is not given up; exit
@@ -154,6 +158,9 @@ func (e *endpoint) retire() bool {
 		return false
 	}
 	e.retired = true
+	if e.files != nil {
+		e.files.close()
+	}
 	closing := func() { e.conn.Close() } // it says farewell, which takes long where nobody listens
 	if !e.c.start(closing) {
 		closing()

@@ -21,7 +21,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/fence": true, "raftboard/internal/inprocess": true, "raftboard/internal/modeltext": true,
 		"raftboard/internal/platform": true, "raftboard/internal/nextstep": true, "raftboard/internal/tokenfile": true, "raftboard/internal/concurrent": true,
 		"raftboard/internal/strictjson": true, "raftboard/internal/errcode": true, "raftboard/internal/tooldef": true, "raftboard/internal/hint": true,
-		"raftboard/internal/stepkey": true, "raftboard/internal/invite": true, "raftboard/internal/profile": true, "raftboard/internal/egress": true,
+		"raftboard/internal/attachname": true, "raftboard/internal/stepkey": true, "raftboard/internal/invite": true, "raftboard/internal/profile": true, "raftboard/internal/egress": true,
 		"raftboard/transport/certs":   true, // TLS: the standard library and gRPC
 		"raftboard/internal/workpath": true, "raftboard/internal/partway": true, "raftboard/internal/workerlimit": true, "raftboard/internal/keyset": true,
 		"raftboard/internal/transfer": true, "raftboard/internal/joblog": true, "raftboard/internal/logtail": true, "raftboard/internal/secrets": true, "raftboard/internal/recipient": true,

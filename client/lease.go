@@ -129,7 +129,7 @@ func (l *Lease) Attach(opts SetOptions) SetOptions {
 func (l *Lease) Set(ctx context.Context, value []byte, opts SetOptions) (*boardpb.Result, error) {
 	op := &boardpb.Set{
 		Key: l.id.key, Value: value, IfVersion: opts.IfVersion, Overwrite: opts.Overwrite || opts.IfVersion == 0,
-		Generation: l.id.generation, Source: opts.Source, Cites: opts.Cites, Summary: opts.Summary,
+		Generation: l.id.generation, Source: opts.Source, Cites: opts.Cites, Summary: opts.Summary, Attachments: opts.Attachments,
 	}
 	return l.write(ctx, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}})
 }
@@ -156,7 +156,17 @@ func (l *Lease) Heartbeat(ctx context.Context, extend time.Duration) (*boardpb.R
 // Complete stores the result and makes the item done, for ever. With a resultsKey, an
 // owned key of this principal, the result is stored there in the same commit.
 func (l *Lease) Complete(ctx context.Context, result []byte, resultsKey string) (*boardpb.Result, error) {
-	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: result, ResultsKey: resultsKey}
+	return l.complete(ctx, Done{Result: result, ResultsKey: resultsKey})
+}
+
+// CompleteWith is Complete for a result that may have files.
+func (l *Lease) CompleteWith(ctx context.Context, done Done) (*boardpb.Result, error) {
+	l.noteResult(done)
+	return l.complete(ctx, done)
+}
+
+func (l *Lease) complete(ctx context.Context, done Done) (*boardpb.Result, error) {
+	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
 }
 

@@ -56,6 +56,9 @@ func itemBytes(item *boardpb.Item) uint64 {
 	for _, need := range slices.Concat(item.Needs, item.After) {
 		n += needOverhead + len(need)
 	}
+	for _, file := range item.Attachments {
+		n += len(file.GetName()) + len(file.GetSha256())
+	}
 	return uint64(n)
 }
 

@@ -96,7 +96,7 @@ type sharedBatch struct {
 // mayShare tells whether a command can be a step of a shared batch without its caller noticing. It must be one that
 // the client would send again after its caller has left, because a batch is.
 func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
-	if op := cmd.GetComplete(); cmd.GetClaimNext() == nil && (op.GetNext() == nil || len(op.Result) > maxSharedResult) {
+	if op := cmd.GetComplete(); cmd.GetClaimNext() == nil && (op.GetNext() == nil || len(op.Result) > maxSharedResult || len(op.Attachments) > 0) {
 		return false
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*firstTry { // it needs shorter tries than a batch makes

@@ -98,6 +98,8 @@ type Changes struct {
 	Assignee *string        // "" lets anybody claim the item
 	Value    []byte         // the new input, as JSON
 	Reason   string
+
+	Attachments *[]*boardpb.Attachment // replaces the files of the input
 }
 
 // Edit changes the selected items that nobody holds. A pattern takes ready, delayed, blocked and parked items
@@ -107,6 +109,9 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 	command := func(s *boardpb.Selection) *boardpb.Command {
 		op := &boardpb.EditItems{Items: s, Reason: changes.Reason, Priority: changes.Priority, Assignee: changes.Assignee,
 			Value: changes.Value, Needs: keyList(changes.Needs), After: keyList(changes.After)}
+		if changes.Attachments != nil {
+			op.Attachments = &boardpb.AttachmentList{Attachments: *changes.Attachments}
+		}
 		if changes.Delay != nil {
 			op.DelayMs = new(wholeMillis(*changes.Delay))
 		}

@@ -56,6 +56,8 @@ type Done struct {
 	Result     []byte
 	ResultsKey string
 	FromStdout bool // Result is what Lease.Stdout got, so the log of a completed item leaves that out
+
+	Attachments []*boardpb.Attachment // the files of the result, from Lease.UploadDir or Board.Upload
 }
 
 var (
@@ -80,7 +82,7 @@ const partingTime = 3 * time.Second
 // Work works on items until ctx ends: it waits for the next item, runs fn, and completes the item
 // with what fn returns, or fails it with fn's error. A result that the board does not accept fails
 // the item too, and one that is too large parks it, as a Permanent error does. An error that
-// RetryAfter made postpones the item without using up an attempt.
+// RetryAfter made postpones the item without using up an attempt, as do ErrStoreUnavailable and ErrLimitAttachments.
 // From feature level 2 on, each completion claims the next item in the same commit. From level 3 on,
 // slots that are ready at the same time share that commit.
 //

@@ -24,6 +24,8 @@ type SetOptions struct {
 	Fence      *boardpb.LeaseRef // only while this lease of the caller lives
 	Cites      []string          // what it rests on: refs, at most 64; one without a version is the current one
 	Summary    string            // what it says, on one line of at most 200 characters
+
+	Attachments []*boardpb.Attachment // from Board.Upload
 }
 
 // AppendOptions of an append.
@@ -35,6 +37,8 @@ type AppendOptions struct {
 	Cites      []string
 	Summary    string
 	Unique     bool // where the namespace is unique: an item that is there already is not added again, Result.DuplicateOf names it
+
+	Attachments []*boardpb.Attachment // from Board.Upload
 }
 
 // DeleteOptions of a delete.
@@ -48,7 +52,7 @@ type DeleteOptions struct {
 func (w writes) Set(ctx context.Context, key string, value []byte, opts SetOptions) (*boardpb.Result, error) {
 	op := &boardpb.Set{
 		Key: key, Value: value, IfVersion: opts.IfVersion, Overwrite: opts.Overwrite, Generation: opts.Generation,
-		Source: opts.Source, ForClaim: opts.ForClaim, Fence: opts.Fence, Cites: opts.Cites, Summary: opts.Summary,
+		Source: opts.Source, ForClaim: opts.ForClaim, Fence: opts.Fence, Cites: opts.Cites, Summary: opts.Summary, Attachments: opts.Attachments,
 	}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}})
 }
@@ -65,7 +69,7 @@ func (w writes) Post(ctx context.Context, key string, value []byte) (*boardpb.Re
 func (w writes) Append(ctx context.Context, key string, value []byte, opts AppendOptions) (*boardpb.Result, error) {
 	op := &boardpb.Append{
 		Key: key, Value: value, Generation: opts.Generation, Source: opts.Source, ForClaim: opts.ForClaim, Fence: opts.Fence,
-		Cites: opts.Cites, Summary: opts.Summary, Unique: opts.Unique,
+		Cites: opts.Cites, Summary: opts.Summary, Attachments: opts.Attachments, Unique: opts.Unique,
 	}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Append{Append: op}})
 }

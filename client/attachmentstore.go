@@ -1,0 +1,60 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// CheckAttachments looks in the store for every file that a board refers to, and copies those that a restored board has only under
+// another cluster's prefix. Each, which may be nil, hears the counts so far and the new problems. The answer has the last counts
+// and all problems. If the node fails, another begins again, and no problem is told twice. It takes an operator without a scope.
+func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttachmentsRequest, each func(*wirepb.CheckAttachmentsResponse)) (*wirepb.CheckAttachmentsResponse, error) {
+	if err := cl.c.checkEncoding(req); err != nil {
+		return nil, err
+	}
+	total, told := &wirepb.CheckAttachmentsResponse{}, map[[3]string]bool{}
+	err := cl.c.carry(ctx, func(ctx context.Context, g *leg) error {
+		stream, err := g.node.Check(ctx, req)
+		if err != nil {
+			return g.broken(err)
+		}
+		copiedBefore := total.Copied
+		err = receiveAll(g, stream, func(m *wirepb.CheckAttachmentsResponse) (bool, error) {
+			known := len(total.Problems)
+			for _, p := range m.Problems {
+				if id := [3]string{p.Board, p.Ref, p.Attachment.GetName()}; !told[id] {
+					told[id], total.Problems = true, append(total.Problems, p)
+				}
+			}
+			g.advanced = g.advanced || m.Checked > total.Checked
+			total.Files, total.Checked = max(total.Files, m.Files), max(total.Checked, m.Checked)
+			total.Copied, total.Finished = max(total.Copied, copiedBefore+m.Copied), total.Finished || m.Finished
+			if each != nil {
+				each(&wirepb.CheckAttachmentsResponse{Files: total.Files, Checked: total.Checked, Copied: total.Copied,
+					Problems: total.Problems[known:], Finished: m.Finished})
+			}
+			return true, nil // a single file can take any time
+		})
+		if total.Finished {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return total, nil
+}
+
+// SetAttachmentGrace sets how long a file outlives its last reference, which is at least a second.
+// It takes the role operator and feature level 4.
+func (cl *Cluster) SetAttachmentGrace(ctx context.Context, grace time.Duration) (*wirepb.SettingsResponse, error) {
+	set := &boardpb.ClusterSet{AttachmentGraceMs: new(wholeMillis(grace))}
+	if _, err := cl.c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_ClusterSet{ClusterSet: set}}); err != nil {
+		return nil, err
+	}
+	return cl.Settings(ctx, nil)
+}

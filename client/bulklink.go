@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"raftboard/internal/transfer"
+	wirepb "raftboard/transport/pb"
+)
+
+// bulkLink is the connection that carries a node's files, so that no call waits behind them. gRPC fits its
+// receive window to the link, and window does the same for uploads.
+type bulkLink struct {
+	node   wirepb.AttachmentsClient
+	meter  transfer.Meter
+	window transfer.Window
+	open   context.Context
+	close  context.CancelFunc
+}
+
+// bulk returns the endpoint's connection for files, which it makes if need be.
+func (e *endpoint) bulk() (*bulkLink, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.files != nil && e.files.open.Err() == nil {
+		return e.files, nil
+	}
+	link := &bulkLink{}
+	conn, err := e.dial(&link.meter, func(error, bool) {}, grpc.WithIdleTimeout(time.Minute),
+		grpc.WithReadBufferSize(256<<10), grpc.WithWriteBufferSize(256<<10),
+		grpc.WithDefaultCallOptions(grpc.MaxRetryRPCBufferSize(0))) // see attempt
+	if err != nil {
+		return nil, err
+	}
+	link.node = wirepb.NewAttachmentsClient(conn)
+	link.open, link.close = context.WithCancel(e.c.ctx)
+	if !e.c.start(func() { <-link.open.Done(); _ = conn.Close() }) {
+		_ = conn.Close()
+		return nil, ErrClosed
+	}
+	e.files = link
+	return link, nil
+}
+
+const (
+	// transferSilence is how long a connection may bring nothing, although its node speaks every second.
+	transferSilence = handshakeTimeout
+	// transferStall is how long a stream may get nowhere on a connection that lives. On a thin link, a single
+	// message can take much of that.
+	transferStall = 3 * time.Minute
+)
+
+var (
+	errTransferSilent  = fmt.Errorf("said nothing for %v", transferSilence)
+	errTransferStalled = fmt.Errorf("moved no data for %v", transferStall)
+)
+
+// leg is the part of a transfer that one node carries.
+type leg struct {
+	*bulkLink
+	ep       *endpoint
+	end      context.CancelCauseFunc
+	advanced bool // the transfer got further than ever before
+
+	mu             sync.Mutex
+	quiet, stalled time.Duration
+	busy           bool // with a message, so the node is not to blame for the time
+}
+
+// watch ends the leg if its node hangs. It counts ticks, so a pause of this process is not held against the node.
+func (g *leg) watch(ctx context.Context) {
+	const tick = time.Second
+	for g.ep.c.rest(ctx, tick) == nil {
+		g.mu.Lock()
+		if !g.busy {
+			g.quiet, g.stalled = min(g.quiet+tick, g.meter.Quiet()), g.stalled+tick
+		}
+		if g.quiet >= transferSilence {
+			g.end(errTransferSilent)
+			g.close() // a firewall may have dropped just this connection
+		} else if g.stalled >= transferStall {
+			g.end(errTransferStalled)
+		}
+		g.mu.Unlock()
+	}
+}
+
+func (g *leg) setBusy(busy, moved bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.busy, g.quiet = busy, 0; moved {
+		g.stalled = 0
+	}
+}

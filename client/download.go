@@ -1,0 +1,126 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"hash"
+	"io"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	wirepb "raftboard/transport/pb"
+)
+
+// Attachments lists the files of a version, or those that an item's job gets.
+func (b *Board) Attachments(ctx context.Context, q *wirepb.AttachmentsQuery, opts ReadOptions) (*wirepb.AttachmentsAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Attachments{Attachments: q}})
+	return resp.GetAttachments(), at, err
+}
+
+// Download writes a file of a version to w. The ref is key@version, or a key for its newest version. It checks the SHA-256
+// before it writes the last bytes, and a missing or damaged file is ErrAttachmentLost. After any error, discard what w has got.
+// It outlasts failures as [Board.Upload] does.
+func (b *Board) Download(ctx context.Context, ref, name string, w io.Writer, opts TransferOptions) (*boardpb.Attachment, error) {
+	return (&download{b: b, ref: ref, name: name, w: w, opts: opts}).run(ctx)
+}
+
+// DownloadRange is Download for at most length bytes from offset on; a length of 0 means all the rest. A part of a file
+// has passed the store's checksums, but cannot be compared with the SHA-256.
+func (b *Board) DownloadRange(ctx context.Context, ref, name string, offset, length int64, w io.Writer) (*boardpb.Attachment, error) {
+	if offset < 0 || length < 0 {
+		return nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, "use 0 or more", "the offset %d or the length %d is below 0", offset, length)
+	}
+	return (&download{b: b, ref: ref, name: name, w: w, offset: uint64(offset), left: uint64(length)}).run(ctx)
+}
+
+// download is what outlasts the legs of one file.
+type download struct {
+	b         *Board
+	ref, name string
+	w         io.Writer
+	opts      TransferOptions
+
+	offset, left uint64
+	file         *boardpb.Attachment
+	sum          hash.Hash // nil for a part of the file
+	whole        bool
+}
+
+func (d *download) request() *wirepb.DownloadRequest {
+	return &wirepb.DownloadRequest{Board: d.b.name, Incarnation: d.b.Incarnation(), Ref: d.ref, Name: d.name, Offset: d.offset, Length: d.left}
+}
+
+func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
+	err := d.b.c.checkEncoding(d.request())
+	if err != nil {
+		return nil, err
+	}
+	if node, inside := d.b.c.node.(inprocess.Transfers); !inside {
+		err = d.b.carry(ctx, d.b.c.downloads, d.try)
+	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
+		if err == nil {
+			err = d.take(m)
+		}
+		return err
+	}); res != nil && err == nil {
+		err = &Error{Result: res}
+	}
+	if !d.whole {
+		return nil, cmp.Or(err, io.ErrUnexpectedEOF)
+	}
+	return d.file, nil
+}
+
+func (d *download) try(ctx context.Context, g *leg) error {
+	stream, err := g.node.Download(ctx, d.request())
+	if err != nil {
+		return g.broken(err)
+	}
+	err = receiveAll(g, stream, func(m *wirepb.DownloadResponse) (bool, error) {
+		g.advanced = g.advanced || len(m.Data) > 0
+		return len(m.Data) > 0, d.take(m)
+	})
+	if d.whole {
+		return nil
+	}
+	return err
+}
+
+func (d *download) take(m *wirepb.DownloadResponse) error {
+	switch {
+	case d.whole, m.Attachment == nil && len(m.Data) == 0:
+		return nil
+	case m.Attachment != nil && d.file == nil:
+		d.file, d.ref = m.Attachment, m.Ref
+		rest := d.file.Size - min(d.offset, d.file.Size)
+		if d.left = min(cmp.Or(d.left, rest), rest); d.left == d.file.Size {
+			d.sum = sha256.New()
+		}
+	case m.Attachment != nil && m.Attachment.Sha256 != d.file.Sha256:
+		return replacedFile(d.ref, d.name)
+	}
+	n := uint64(len(m.Data))
+	if d.sum != nil {
+		d.sum.Write(m.Data)
+	}
+	if d.file == nil || n > d.left || n == d.left && d.sum != nil && hex.EncodeToString(d.sum.Sum(nil)) != d.file.Sha256 {
+		damaged := refuseFile(boardpb.Code_CODE_ATTACHMENT_LOST, "upload the same content again to repair it",
+			"the file %q of %s is damaged: it does not match its SHA-256", d.name, d.ref)
+		damaged.Result.Field = "damaged"
+		return damaged
+	}
+	if n > 0 {
+		if _, err := d.w.Write(m.Data); err != nil {
+			return err
+		}
+	}
+	d.offset, d.left, d.whole = d.offset+n, d.left-n, n == d.left
+	d.opts.progress(d.name, int64(d.offset), int64(d.file.Size))
+	return nil
+}
+
+func replacedFile(ref, name string) error {
+	return refuseFile(boardpb.Code_CODE_NOT_FOUND, "read the key again", "the file %q of %s has been replaced", name, ref)
+}

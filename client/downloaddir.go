@@ -1,0 +1,131 @@
+package client
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachname"
+)
+
+// DownloadAll writes files of a version to dir/below/NAME, several at once. Below is a path with slashes, such as a key, or "".
+// It makes the directories, follows no link below dir, and gives a file its name only when it is whole.
+//
+// It skips a file that is there with the right hash, so a second call fetches the rest. It overwrites nothing: anything else
+// in a file's place is ErrExists. That includes the file of another key, or one whose name the disk takes for the same.
+func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
+	return eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
+		return b.downloadTo(ctx, ref, files[i], dir, below, opts)
+	})
+}
+
+func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, opts TransferOptions) error {
+	if err := attachname.Check(file.GetName()); err != nil {
+		return refuseName(err)
+	}
+	name := file.Name
+	if below != "" && below != "." {
+		name = below + "/" + name // path.Join would hide a ".."
+	}
+	if _, err := filepath.Localize(name); err != nil {
+		return refuseFile(boardpb.Code_CODE_BAD_PATH, "download this file alone, under another name", "%q cannot be the path of a file on this system", name)
+	}
+	parent, err := openBelow(dir, path.Dir(name))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = parent.Close() }()
+	if there, err := hasFile(parent, file); err != nil {
+		return err
+	} else if there {
+		opts.progress(file.Name, int64(file.Size), int64(file.Size))
+		return nil
+	}
+	partial := ".raftboard-" + randomHex(8) + ".part"
+	out, err := parent.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = parent.Remove(partial) }()
+	got, err := b.Download(ctx, ref, file.Name, out, opts)
+	if closing := out.Close(); err == nil {
+		err = closing
+	}
+	if err != nil {
+		return err
+	}
+	if got.Sha256 != file.Sha256 {
+		return replacedFile(ref, file.Name)
+	}
+	b.c.naming.Lock()
+	defer b.c.naming.Unlock()
+	if there, err := hasFile(parent, file); there || err != nil {
+		return err
+	}
+	return parent.Rename(partial, path.Base(name))
+}
+
+// openBelow makes and opens dir/below. An os.Root alone would follow the links that stay inside it.
+func openBelow(dir, below string) (*os.Root, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(dir)
+	for segment := range strings.SplitSeq(below, "/") {
+		if err != nil || segment == "." {
+			break
+		}
+		parent := root
+		root, err = openChild(parent, segment)
+		_ = parent.Close()
+	}
+	return root, err
+}
+
+func openChild(parent *os.Root, name string) (*os.Root, error) {
+	if err := parent.Mkdir(name, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
+	}
+	if info, err := parent.Lstat(name); err == nil && !info.IsDir() {
+		return nil, inTheWay(parent, name, "a file or a link, where a directory is needed")
+	}
+	return parent.OpenRoot(name)
+}
+
+// hasFile tells whether the file is in its directory already. It is an error if something else has its name.
+func hasFile(parent *os.Root, file *boardpb.Attachment) (bool, error) {
+	name := path.Base(file.Name)
+	info, err := parent.Lstat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return false, nil
+	case err != nil:
+		return false, err
+	case !info.Mode().IsRegular():
+		return false, inTheWay(parent, name, "a directory, a link or a special file")
+	case uint64(info.Size()) == file.Size:
+		in, err := parent.OpenFile(name, readNow, 0)
+		if err != nil {
+			return false, err
+		}
+		defer func() { _ = in.Close() }()
+		sum := sha256.New()
+		if _, err := io.Copy(sum, in); err != nil || hex.EncodeToString(sum.Sum(nil)) == file.Sha256 {
+			return err == nil, err
+		}
+	}
+	return false, inTheWay(parent, name, "a file with other content")
+}
+
+func inTheWay(parent *os.Root, name, what string) error {
+	return refuseFile(boardpb.Code_CODE_EXISTS, "a download overwrites nothing, so remove it or use another directory",
+		"%q is already %s", filepath.Join(parent.Name(), name), what)
+}

@@ -1,0 +1,181 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachname"
+	wirepb "raftboard/transport/pb"
+)
+
+// HasAttachments tells whether the item or the results of its prerequisites may have files. It asks nobody.
+func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
+
+// Download writes the item's files to dir, and those of its prerequisites' results to dir/needs/KEY, as [Board.DownloadAll]
+// does. Without files it does nothing. If the credential does not reach some of them, it fetches the others and returns ErrForbidden.
+//
+// Return its error from a work function, or pass it to [Lease.Finish]. If the store, the cluster or a full disk is
+// at fault, the item is then postponed without using up an attempt.
+func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) error {
+	if !l.HasAttachments() {
+		return nil
+	}
+	return l.moveFiles(ctx, 0, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
+		for after := ""; ; {
+			page, _, err := l.loop.b.Attachments(ctx, &wirepb.AttachmentsQuery{Item: l.Key(), After: after}, ReadOptions{})
+			if err != nil {
+				return err
+			}
+			var files []*boardpb.Attachment
+			var rows []*wirepb.AttachmentsRow // of each file
+			for _, row := range page.GetRows() {
+				if row.Withheld && withheld == nil {
+					withheld = refuseFile(boardpb.Code_CODE_FORBIDDEN, "use a credential that may read that result",
+						"%s needs the files of %s, which this credential does not reach", l.Key(), row.Prerequisite)
+				}
+				for _, file := range row.Attachments {
+					files, rows = append(files, file), append(rows, row)
+				}
+			}
+			if err := eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
+				return l.downloadInput(ctx, rows[i], files[i], dir, opts)
+			}); err != nil {
+				return err
+			}
+			if after = page.GetNext(); after == "" {
+				return withheld
+			}
+		}
+	})
+}
+
+func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, file *boardpb.Attachment, dir string, opts TransferOptions) error {
+	if row.Prerequisite == "" {
+		return l.loop.b.downloadTo(ctx, row.Ref, file, dir, "", opts)
+	}
+	below := attachname.NeedsDir + "/" + row.Prerequisite
+	return l.loop.b.downloadTo(ctx, row.Ref, file, dir, below,
+		TransferOptions{OnProgress: func(name string, done, total int64) { opts.progress(below+"/"+name, done, total) }})
+}
+
+// leastPatience is how long even the output of a short job waits for the store.
+const leastPatience = 10 * time.Second
+
+// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store or the cluster is down, or
+// the board has no room, it tries again for as long as the attempt had run, and at least 10 s. Its error then postpones the item,
+// as that of [Lease.Download] does. The error for files that are too large is Permanent.
+func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
+	files, err := listFiles(dir)
+	if err == nil && len(files) > 0 {
+		err = l.moveFiles(ctx, max(time.Since(l.grantedAt), leastPatience), opts, func(ctx context.Context, opts TransferOptions) error {
+			return l.loop.b.uploadListed(ctx, dir, files, opts)
+		})
+	}
+	if errors.Is(err, ErrTooLarge) {
+		return nil, Permanent(err)
+	} else if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// timeToPostpone is how long before its time limit an attempt stops waiting for its files.
+const timeToPostpone = 2 * time.Second
+
+// moveFiles repeats move while it fails through no fault of the item, until patience has passed since the first failure.
+func (l *Lease) moveFiles(work context.Context, patience time.Duration, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
+	ctx, stop := context.WithCancel(work)
+	defer stop()
+	var failed atomic.Bool
+	var movedAt atomic.Pointer[time.Time]
+	movedAt.Store(new(time.Now()))
+	watched := TransferOptions{OnProgress: func(name string, done, total int64) {
+		movedAt.Store(new(time.Now()))
+		opts.progress(name, done, total)
+	}}
+	l.mu.Lock()
+	left := l.untilLimit()
+	l.mu.Unlock()
+	// A sound transfer that is too slow must meet the time limit, or its item would come back for ever.
+	defer time.AfterFunc(left-min(timeToPostpone, left/4), func() {
+		if failed.Load() || time.Since(*movedAt.Load()) > min(transferSilence, max(left/2, time.Second)) {
+			stop()
+		}
+	}).Stop()
+
+	var last error = unanswered(boardpb.Proposed_PROPOSED_NO, nil, "the files stopped moving, and the attempt's time limit is near")
+	var until time.Time
+	for n := 0; ; n++ {
+		switch err := move(ctx, watched); {
+		case err == nil, work.Err() != nil:
+			return err
+		case ctx.Err() != nil:
+			return blamelessError{last}
+		case !blameless(err) && !survivable(err) && !diskFull(err):
+			return err
+		default:
+			last = err
+		}
+		if !failed.Swap(true) {
+			until = time.Now().Add(patience)
+		}
+		pause := min(backoff(n, 200*time.Millisecond, 5*time.Second), time.Until(until))
+		if pause <= 0 || l.Context().Err() != nil || l.loop.c.rest(ctx, pause) != nil {
+			return blamelessError{last}
+		}
+	}
+}
+
+func diskFull(err error) bool {
+	const handleDiskFull, diskFull = 39, 112 // of Windows
+	errno, _ := errors.AsType[syscall.Errno](err)
+	return errno == syscall.ENOSPC || errno == syscall.EDQUOT || runtime.GOOS == "windows" && (errno == handleDiskFull || errno == diskFull)
+}
+
+// blamelessError is a failure to move files that says nothing about their item.
+type blamelessError struct{ error }
+
+func (e blamelessError) Unwrap() error { return e.error }
+
+func blameless(err error) bool {
+	_, marked := errors.AsType[blamelessError](err)
+	return marked || errors.Is(err, ErrStoreUnavailable) || errors.Is(err, ErrLimitAttachments)
+}
+
+// fileOutage is a time in which a board's items are postponed because of their files.
+type fileOutage struct {
+	mu           sync.Mutex
+	since, until time.Time
+}
+
+// excuse makes a blameless failure postpone its item, unless the work function has decided otherwise. The delay grows with
+// the outage, so that the worker gets past any number of such items to those without files.
+func (w *worker) excuse(lease *Lease, err error) error {
+	if err == nil || !blameless(err) {
+		return err
+	}
+	_, postpones := errors.AsType[retryAfterError](err)
+	if _, permanent := errors.AsType[permanentError](err); permanent || postpones || errors.Is(err, ErrStopWork) {
+		return err
+	}
+	o := &w.b.outage
+	o.mu.Lock()
+	begins := lease.grantedAt.Sub(o.until) > time.Minute
+	if begins {
+		o.since = time.Now()
+	}
+	delay := min(max(time.Since(o.since), 2*time.Second), longestRetry).Round(time.Second)
+	o.until = time.Now().Add(delay)
+	o.mu.Unlock()
+	if begins {
+		w.report(fmt.Errorf("items with files are postponed, and use no attempt: %w", err))
+	}
+	return RetryAfter(delay, err)
+}

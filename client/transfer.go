@@ -1,0 +1,226 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// TransferOptions are the options of uploads and downloads.
+type TransferOptions struct {
+	// OnProgress hears how many bytes of a file have arrived. The number never falls, and it reaches total once, when the
+	// file is whole. One upload or download never makes two calls at the same time, even for different files.
+	OnProgress func(name string, done, total int64)
+}
+
+func (o TransferOptions) progress(name string, done, total int64) {
+	if o.OnProgress != nil {
+		o.OnProgress(name, done, total)
+	}
+}
+
+const (
+	transfersAtOnce = 8 // of a client, in each direction
+	largeAtOnce     = 2 // of one call: more would only take memory
+	largeFile       = 8 << 20
+	leastTries      = 3 // without progress, however long each of them takes
+)
+
+// eachFile moves several files at once, and stops at the first failure.
+func eachFile(ctx context.Context, files []*boardpb.Attachment, opts TransferOptions, move func(context.Context, int, TransferOptions) error) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var telling sync.Mutex
+	inTurn := TransferOptions{OnProgress: func(name string, done, total int64) {
+		telling.Lock()
+		defer telling.Unlock()
+		opts.progress(name, done, total)
+	}}
+	small, large := make(turn, transfersAtOnce), make(turn, largeAtOnce)
+	var running sync.WaitGroup
+	var moved atomic.Int64
+	for i, file := range files {
+		places := small
+		if file.GetSize() > largeFile {
+			places = large
+		}
+		if ctx.Err() != nil || places.take(ctx) != nil {
+			break
+		}
+		running.Go(func() {
+			defer places.give()
+			if err := move(ctx, i, inTurn); err != nil {
+				stop(err)
+			} else {
+				moved.Add(1)
+			}
+		})
+	}
+	if running.Wait(); moved.Load() == int64(len(files)) {
+		return nil
+	}
+	return context.Cause(ctx)
+}
+
+// carry runs a transfer of this board, once it has one of the places.
+func (b *Board) carry(ctx context.Context, places turn, try func(context.Context, *leg) error) error {
+	if err := places.take(ctx); err != nil {
+		return err
+	}
+	defer places.give()
+	err := b.c.carry(ctx, try)
+	if errors.Is(err, ErrReset) {
+		b.wasReset()
+	}
+	return err
+}
+
+// carry runs try on one node after the other, until it succeeds, is refused, or has got nowhere for Config.Timeout.
+func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) error) error {
+	if c.node != nil {
+		return errors.New("this transfer needs a gRPC connection")
+	}
+	var unable error // why the nodes in asked cannot do it, although they are well
+	asked := map[*endpoint]int{}
+	var failingSince time.Time
+	limits := c.withCallLimits
+	for failures, waits := 0, 0; ; {
+		var ep *endpoint
+		if unable == nil {
+			connecting, cancel := limits(ctx)
+			var err error
+			ep, err = c.connected(connecting, anywhere)
+			if cancel(); err != nil {
+				return err
+			}
+		} else if ep = c.notYetAsked(ctx, asked); ep == nil {
+			return unable
+		}
+		token, _ := c.tokens().current() // the stream meets the same failure
+		advanced, err := ep.runLeg(ctx, try)
+		if ep.exit(); err == nil {
+			return nil
+		}
+		if over := c.mayTry(ctx); over != nil {
+			return unanswered(boardpb.Proposed_PROPOSED_NO, over, "the transfer was stopped: %v", over)
+		}
+		if advanced {
+			failures, unable, limits = 0, nil, c.withCallTimeout
+		}
+		switch {
+		case errors.Is(err, ErrLimitRequests), errors.Is(err, ErrRateLimited):
+			_ = c.rest(ctx, backoff(waits, 50*time.Millisecond, 2*time.Second))
+			failures, waits = 0, waits+1
+		case errors.Is(err, ErrStoreUnavailable), errors.Is(err, ErrNotActive):
+			if len(asked) == 0 {
+				c.routes.refresh(ep) // a new client knows only the nodes of its Config
+			}
+			unable = err
+			asked[ep]++
+		case errors.Is(err, ErrUnavailable), errors.Is(err, ErrReadTimeout), errors.Is(err, ErrSlowReader), c.tokens().replaced(token, err):
+			kind := failedSoon
+			if errors.Is(err, errTransferSilent) || errors.Is(err, errTransferStalled) {
+				kind = failedSilent
+			}
+			c.routes.failed(ep, kind, errors.New(resultOf(err).Message), nil)
+			if failures++; failures == 1 {
+				failingSince = time.Now()
+			}
+			if failures >= leastTries && time.Since(failingSince) >= c.cfg.Timeout {
+				return c.routes.unheard(boardpb.Proposed_PROPOSED_NO, nil, "no node could carry the transfer")
+			}
+			_ = c.rest(ctx, backoff(failures, 10*time.Millisecond, time.Second))
+		default:
+			return err
+		}
+	}
+}
+
+// notYetAsked is Client.connected for a node that has not refused a transfer, or nil if there is none. A proxy
+// stands for several nodes.
+func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endpoint {
+	for _, ep := range c.routes.healthyBesides(nil) {
+		c.routes.mu.Lock()
+		hopeless := ep.outOfReach()
+		c.routes.mu.Unlock()
+		if hopeless || asked[ep] >= leastTries || asked[ep] > 0 && !ep.proxied.Load() {
+			continue
+		}
+		if err := ep.connect(ctx); err == nil && ep.enter() == nil {
+			return ep
+		} else if err != nil && ctx.Err() == nil {
+			c.routes.failed(ep, failedSoon, err, nil)
+		}
+	}
+	return nil
+}
+
+func (e *endpoint) runLeg(ctx context.Context, try func(context.Context, *leg) error) (advanced bool, err error) {
+	link, err := e.bulk()
+	if err != nil {
+		return false, err
+	}
+	e.c.routes.heard(e) // learn the other nodes while this one lives
+	g := &leg{bulkLink: link, ep: e}
+	ctx, g.end = context.WithCancelCause(e.c.outgoing(ctx))
+	defer g.end(nil)
+	e.c.start(func() { g.watch(ctx) })
+	err = try(ctx, g)
+	if cause := context.Cause(ctx); errors.Is(err, ErrUnavailable) && cause != nil && !errors.Is(cause, context.Canceled) {
+		err = unanswered(boardpb.Proposed_PROPOSED_NO, cause, "%v", cause)
+	}
+	return g.advanced, err
+}
+
+// receiveAll gives each message of a stream to take, which says whether it was more than a sign of life.
+// It always returns an error, so the caller must know by itself whether it has all that it needs.
+func receiveAll[M interface{ GetFailure() *boardpb.Result }](g *leg, stream interface {
+	grpc.ClientStream
+	Recv() (M, error)
+}, take func(M) (moved bool, err error)) error {
+	header, _ := stream.Header() // Recv has the failure
+	g.ep.noteProxy(header)
+	for {
+		message, err := stream.Recv()
+		if err != nil {
+			return g.broken(err)
+		}
+		if res := message.GetFailure(); res != nil {
+			return &Error{Result: res}
+		}
+		g.setBusy(true, false)
+		moved, err := take(message)
+		if g.setBusy(false, moved); err != nil {
+			return err
+		}
+	}
+}
+
+// broken explains the end of a stream.
+func (g *leg) broken(err error) error {
+	refused := fromStatus(err)
+	switch st := status.Convert(err); {
+	case errors.Is(err, io.EOF):
+		return unanswered(boardpb.Proposed_PROPOSED_NO, nil, "ended the transfer early")
+	case len(st.Details()) > 0, st.Code() == codes.Unauthenticated, st.Code() == codes.PermissionDenied:
+		return refused
+	case st.Code() == codes.Unimplemented:
+		return refuseFile(boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes; a proxy must pass /raftboard.v1.Attachments/ on to them (docs/proxy.md)",
+			"%s does not offer attachments: %s", g.ep.addr, refused.Result.Message)
+	}
+	return unanswered(boardpb.Proposed_PROPOSED_NO, err, "%s", refused.Result.Message)
+}
+
+func refuseFile(code boardpb.Code, hint, format string, args ...any) *Error {
+	return &Error{Result: &boardpb.Result{Code: code, Field: "attachments", Message: fmt.Sprintf(format, args...), Hint: hint}}
+}

@@ -1,0 +1,146 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachname"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/transfer"
+	wirepb "raftboard/transport/pb"
+)
+
+// Upload stores the first size bytes of r, and returns what a write needs in order to attach them: see Done, SetOptions,
+// AppendOptions, Changes and boardpb.Item. The caller may change the name. Content that nothing attaches is deleted after
+// the cluster's grace period. It needs feature level 4.
+//
+// A transfer has no timeout while bytes move. It waits while its node has too many, continues on another node if one fails,
+// and ends with ErrUnavailable once it has got nowhere for Config.Timeout. ErrStoreUnavailable means that no node could use the
+// store. ErrTooLarge and ErrLimitAttachments come before any byte is sent. If r is a file that changes meanwhile, Upload fails.
+func (b *Board) Upload(ctx context.Context, name string, r io.ReaderAt, size int64, opts TransferOptions) (*boardpb.Attachment, error) {
+	if err := attachname.Check(name); err != nil {
+		return nil, refuseName(err)
+	}
+	if size < 0 {
+		return nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, "write data of unknown size to a file first", "the size of %q is below 0", name)
+	}
+	u := &upload{b: b, name: name, source: r, size: size, opts: opts}
+	before := stampOf(r)
+	if err := b.carry(ctx, b.c.uploads, u.try); err != nil {
+		return nil, err
+	}
+	if stampOf(r) != before {
+		return nil, changedFile(name)
+	}
+	opts.progress(name, size, size)
+	return u.stored, nil
+}
+
+// stampOf changes when a file is written. It is zero for other readers.
+func stampOf(r io.ReaderAt) (sizeAndTime [2]int64) {
+	if file, ok := r.(fs.File); ok {
+		if info, err := file.Stat(); err == nil {
+			return [2]int64{info.Size(), info.ModTime().UnixNano()}
+		}
+	}
+	return sizeAndTime
+}
+
+func changedFile(name string) error {
+	return fmt.Errorf("the file %q changed while it was sent; attach it when nothing writes to it any more", name)
+}
+
+func refuseName(why error) error {
+	return refuseFile(boardpb.Code_CODE_BAD_REQUEST, "give the file another name", "%v", why)
+}
+
+// upload is what outlasts the legs of one file.
+type upload struct {
+	b      *Board
+	name   string
+	source io.ReaderAt
+	size   int64
+	opts   TransferOptions
+
+	resume   string
+	furthest int64
+	stored   *boardpb.Attachment
+}
+
+func (u *upload) try(ctx context.Context, g *leg) error {
+	stream, err := g.node.Upload(ctx)
+	if err != nil {
+		return g.broken(err)
+	}
+	_ = stream.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{ // Recv has the failure
+		Board: u.b.name, Incarnation: u.b.Incarnation(), Name: u.name, Size: uint64(u.size), Resume: u.resume}})
+	var flow *transfer.Flow
+	var received int64
+	confirmed, sent := make(chan struct{}, 1), func() error { return nil }
+	err = receiveAll(g, stream, func(m *wirepb.UploadResponse) (bool, error) {
+		u.stored = cmp.Or(m.Attachment, u.stored)
+		before := received
+		if m.Accepted {
+			u.resume, received = cmp.Or(m.Resume, u.resume), max(received, int64(m.Received))
+			if flow == nil {
+				flow = g.window.Open(int64(m.Stored))
+				sent = concurrent.Start(func() error { return u.send(ctx, g, stream, flow, int64(m.Stored), confirmed) })
+			}
+			flow.Confirm(received)
+			concurrent.Notify(confirmed)
+		}
+		if received > u.furthest {
+			if u.furthest, g.advanced = received, true; received < u.size {
+				u.opts.progress(u.name, received, u.size)
+			}
+		}
+		// In the end, the node may read all of an earlier copy to see whether that is sound.
+		return received > before || received == u.size, nil
+	})
+	g.end(nil)
+	if unread := sent(); unread != nil || u.stored != nil {
+		return unread
+	}
+	if errors.Is(err, ErrNotFound) && resultOf(err).Field == "resume" {
+		u.resume = ""
+		return unanswered(boardpb.Proposed_PROPOSED_NO, nil, "%s", resultOf(err).Message)
+	}
+	return err
+}
+
+// send returns only failures of the source. Those of the stream reach its receiver.
+func (u *upload) send(ctx context.Context, g *leg, stream wirepb.Attachments_UploadClient, flow *transfer.Flow, offset int64, confirmed <-chan struct{}) error {
+	defer flow.Close()
+	var data []byte
+	for offset < u.size && ctx.Err() == nil {
+		n := flow.Next(u.size - offset)
+		if n == 0 {
+			select {
+			case <-confirmed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		data = slices.Grow(data[:0], int(n))[:n]
+		if got, err := u.source.ReadAt(data, offset); got < len(data) {
+			if g.end(nil); errors.Is(err, io.EOF) {
+				return changedFile(u.name)
+			}
+			return fmt.Errorf("reading %q: %w", u.name, err)
+		}
+		if stream.Send(&wirepb.UploadRequest{Data: data}) != nil {
+			break
+		}
+		offset += n
+	}
+	if offset == u.size {
+		_ = stream.CloseSend()
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package transfer
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// LargestPiece is the most that Flow.Next allows at once. With its framing, it fits a buffer of gRPC's pool.
+	LargestPiece  = 1<<20 - 64
+	smallestPiece = 4 << 10
+
+	smallestWindow, largestWindow = 32 << 10, 16 << 20
+	// queueTarget is how much delay uploads may add to a link.
+	queueTarget = 100 * time.Millisecond
+)
+
+// Window bounds the bytes that the uploads of one connection have under way. TCP alone fills every buffer on a thin
+// link, and small calls then wait for seconds. The zero value is ready for use.
+type Window struct {
+	mu       sync.Mutex
+	extra    int64 // beyond smallestWindow
+	flows    int64
+	quickest time.Duration // of all confirmations, which is taken for the delay of the empty link
+	usedAt   time.Time
+}
+
+// Flow is one upload's share of a Window.
+type Flow struct {
+	window          *Window
+	sent, confirmed int64
+	pieces          []piece
+}
+
+type piece struct {
+	end    int64
+	sentAt time.Time
+}
+
+// Open begins an upload at an offset of its file. Close must follow.
+func (w *Window) Open(offset int64) *Flow {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.flows == 0 && time.Since(w.usedAt) > 10*time.Second { // the machine may be on another network by now
+		w.extra, w.quickest = 0, 0
+	}
+	w.flows++
+	return &Flow{window: w, sent: offset, confirmed: offset}
+}
+
+// Close leaves the flow's share to the others.
+func (f *Flow) Close() {
+	w := f.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.flows, w.usedAt = w.flows-1, time.Now()
+}
+
+// Next says how many of the bytes that are left to send now. After 0, wait for a confirmation.
+func (f *Flow) Next(left int64) int64 {
+	w := f.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	share := (smallestWindow + w.extra) / w.flows
+	if f.sent-f.confirmed >= share {
+		return 0
+	}
+	n := min(max(share/4, smallestPiece), LargestPiece, left)
+	f.sent += n
+	f.pieces = append(f.pieces, piece{f.sent, time.Now()})
+	return n
+}
+
+// Confirm notes that the file has arrived up to an offset. In a round trip, the window doubles or halves.
+func (f *Flow) Confirm(offset int64) {
+	w := f.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	inUse := 2 * w.flows * (f.sent - f.confirmed) // many small files prove nothing about a larger window
+	for ; len(f.pieces) > 0 && f.pieces[0].end <= offset; f.pieces = f.pieces[1:] {
+		took, bytes := max(time.Since(f.pieces[0].sentAt), 1), f.pieces[0].end-f.confirmed
+		f.confirmed += bytes
+		if w.quickest == 0 || took < w.quickest {
+			w.quickest = took
+		}
+		if took > w.quickest+max(queueTarget, w.quickest/2) {
+			w.extra = max(w.extra-bytes/2, 0)
+		} else if w.extra < 2*inUse {
+			w.extra = min(w.extra+bytes, largestWindow)
+		}
+	}
+}
