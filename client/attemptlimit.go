@@ -38,6 +38,9 @@ func checkResultSize(result []byte) error {
 // resultTooLarge turns the refusal of a result's size into the reason for which its item is parked.
 func resultTooLarge(lease *Lease, refused *Error) error {
 	res := refused.Result
+	if res.Field == "attachments" { // its own hint names the setting
+		return Permanent(fmt.Errorf("the board refused the files of the result: %w", refused))
+	}
 	return Permanent(fmt.Errorf("the board refused the result: %w", &Error{Result: &boardpb.Result{Code: res.Code, Key: res.Key,
 		Field: res.Field, Got: res.Got, Limit: res.Limit, Message: res.Message, Hint: nextstep.AfterLargeResult(lease.loop.b.name, lease.Key())}}))
 }

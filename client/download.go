@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"hash"
 	"io"
+	"sync"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
@@ -45,6 +46,7 @@ type download struct {
 	offset, left uint64
 	file         *boardpb.Attachment
 	sum          hash.Hash // nil for a part of the file
+	hashing      sync.WaitGroup
 	whole        bool
 }
 
@@ -62,6 +64,7 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
 		if err == nil {
 			err = d.take(m)
+			d.hashing.Wait() // the node uses the data again
 		}
 		return err
 	}); res != nil && err == nil {
@@ -103,7 +106,12 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	}
 	n := uint64(len(m.Data))
 	if d.sum != nil {
-		d.sum.Write(m.Data)
+		// The hash costs more than all the rest, so it runs beside the write and the arrival of the next message.
+		d.hashing.Wait()
+		d.hashing.Go(func() { d.sum.Write(m.Data) })
+		if n == d.left {
+			d.hashing.Wait()
+		}
 	}
 	if d.file == nil || n > d.left || n == d.left && d.sum != nil && hex.EncodeToString(d.sum.Sum(nil)) != d.file.Sha256 {
 		damaged := refuseFile(boardpb.Code_CODE_ATTACHMENT_LOST, "upload the same content again to repair it",

@@ -43,6 +43,7 @@ func TestEveryCodeHasASentinel(t *testing.T) {
 		client.ErrLimitFiles, client.ErrFenceTag, client.ErrNoMatch, client.ErrMultipleMatches, client.ErrIsDirectory, client.ErrPathConflict,
 		client.ErrWatermarkRegression, client.ErrPresentSetOverflow, client.ErrConversations,
 		client.ErrDigestEmpty, client.ErrDigestTooLarge, client.ErrDigestRegressed,
+		client.ErrStoreUnavailable, client.ErrAttachmentLost, client.ErrLimitAttachments,
 	}
 	for n := range boardpb.Code_name {
 		code := boardpb.Code(n)

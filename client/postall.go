@@ -31,6 +31,9 @@ type PostAllOptions struct {
 	// Measured learns how well the list fits, before PostAll refuses one that does not. Its error stops
 	// PostAll too. With WaitForRoom nothing is measured.
 	Measured func(Fit) error
+	// Ready gets each batch before it is sent, with the indexes of its items. It returns one or more of the first
+	// ones, with the files that it has uploaded for them. Those that are not posted then come again.
+	Ready func(batch []*boardpb.Item, indexes []int) ([]*boardpb.Item, error)
 	// Progress gets the totals after each batch.
 	Progress func(Posted)
 }
@@ -82,6 +85,11 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	post := func(ctx context.Context, w writes) error {
 		for offset < count {
 			batch, err := list.batch(offset)
+			if given := len(batch); err == nil && opts.Ready != nil {
+				if batch, err = opts.Ready(batch, list.order[offset:offset+given]); err == nil && (len(batch) == 0 || len(batch) > given) {
+					err = fmt.Errorf("PostAllOptions.Ready returned %d items for a batch of %d", len(batch), given)
+				}
+			}
 			if err != nil {
 				return err
 			}

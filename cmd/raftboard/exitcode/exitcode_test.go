@@ -18,14 +18,14 @@ func statusOfCode() map[string]int {
 		4: "exists stale_lease lease_expired no_lease not_holder wrong_state not_initialized loop_ended " +
 			"watermark_regression digest_regressed " +
 			"no_match multiple_matches is_directory path_conflict",
-		5: "unavailable read_timeout",
+		5: "unavailable read_timeout store_unavailable",
 		6: "unauthenticated forbidden",
 		7: "bad_request bad_key bad_path bad_encoding namespace_overlap request_id_reused " +
 			"undeclared_namespace wrong_mode too_large limit_schema fence_tag digest_empty digest_too_large",
 		8: "rate_limited limit_in_flight limit_idempotency_keys limit_leases limit_txn limit_board_bytes " +
-			"limit_boards limit_loops limit_namespaces limit_requests limit_cites limit_waits limit_files " +
+			"limit_boards limit_loops limit_namespaces limit_requests limit_cites limit_waits limit_files limit_attachments " +
 			"present_set_overflow too_many_conversations",
-		1: "unspecified stopping expired_request slow_reader compacted reset not_active internal",
+		1: "unspecified stopping expired_request slow_reader compacted reset not_active attachment_lost internal",
 	}
 	out := map[string]int{}
 	for status, words := range table {
