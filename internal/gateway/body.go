@@ -39,7 +39,7 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case r.ContentLength > maxBodyBytes || len(body) > maxBodyBytes:
 		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "body", Got: uint64(max(r.ContentLength, 0)), Limit: maxBodyBytes,
-			Message: fmt.Sprintf("the body is larger than %d bytes", maxBodyBytes), Hint: "split it over several requests"})
+			Message: fmt.Sprintf("the body is larger than %d bytes", maxBodyBytes), Hint: "split it over several requests, or send a file with POST /uploads"})
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		problem.WriteStatus(w, http.StatusRequestTimeout, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
 			Message: fmt.Sprintf("only %d bytes of the body arrived in time", len(body)), Hint: "send a body of up to 16 KiB within 10 seconds, and 32 KiB of a larger one every 30 seconds"})

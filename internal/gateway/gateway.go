@@ -35,6 +35,7 @@ func (g *gateway) Close() { g.clients.close() }
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w = deadlineWriter{w}
 	w.Header().Set("X-Content-Type-Options", "nosniff") // no browser may take an agent's text for a page
+	r = downloadFromForm(r)
 	if refused := g.checkOrigin(r); refused != nil {
 		refuseUnread(w, r, refused)
 		return
@@ -56,7 +57,9 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r = r.WithContext(caller.With(r.Context(), who))
-	if !bufferBody(w, r) {
+	if httpapi.IsUpload(r) {
+		defer streamBody(w, r)()
+	} else if !bufferBody(w, r) {
 		return
 	}
 	pooled := g.clients.acquire(who.Node, who.Actor)

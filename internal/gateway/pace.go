@@ -33,6 +33,38 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// streamedBody counts only the time in which it waits for the caller, so that a slow store cuts nobody off.
+type streamedBody struct {
+	io.ReadCloser
+	control *http.ResponseController
+	due     int // bytes that must arrive
+	within  time.Duration
+}
+
+// streamBody prepares a body of any size for its handler. The function that it returns limits the time
+// that net/http then spends on an unread rest.
+func streamBody(w http.ResponseWriter, r *http.Request) (done func()) {
+	b := &streamedBody{ReadCloser: r.Body, control: http.NewResponseController(w), due: paceBytes, within: paceTime}
+	r.Body = b
+	_ = b.control.SetReadDeadline(time.Time{}) // Read reports a connection that has closed
+	return func() { _ = b.control.SetReadDeadline(time.Now().Add(b.within)) }
+}
+
+func (b *streamedBody) Read(p []byte) (int, error) {
+	deadline := time.Now().Add(b.within)
+	if err := b.control.SetReadDeadline(deadline); err != nil {
+		return 0, err
+	}
+	n, err := b.ReadCloser.Read(p)
+	if b.due, b.within = b.due-n, time.Until(deadline); b.due <= 0 || err == io.EOF {
+		b.due, b.within = paceBytes, paceTime
+	}
+	if err == nil {
+		err = b.control.SetReadDeadline(time.Time{})
+	}
+	return n, err
+}
+
 // deadlineWriter cuts off a caller that stops reading, yet lets a stream stay open for any time.
 type deadlineWriter struct{ http.ResponseWriter }
 

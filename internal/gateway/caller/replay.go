@@ -32,9 +32,15 @@ func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
 
 // Track returns a connection that keeps the Replay and the FailedRead of each call's request up to date, and serves WithReport.
-func Track(conn inprocess.Conn) inprocess.Conn { return requestConn{conn} }
+func Track(conn inprocess.Conn) inprocess.Conn {
+	transfers, _ := conn.(inprocess.Transfers)
+	return requestConn{conn, transfers}
+}
 
-type requestConn struct{ inprocess.Conn }
+type requestConn struct {
+	inprocess.Conn
+	inprocess.Transfers
+}
 
 func (c requestConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	response := c.Conn.Read(ctx, request)

@@ -26,15 +26,23 @@ type verbatim []byte
 // oneOrMore is a list of words. A single word may stand without the brackets.
 type oneOrMore []string
 
+func (in *input) streams() bool {
+	return len(in.body) > 0 && in.body[0].typ == reflect.TypeFor[io.Reader]()
+}
+
 // decodeBody reads the body as JSON whatever its content type says, because `curl -d` calls it a
 // form. Unlike encoding/json, it refuses repeated members, names in the wrong case and broken text.
 func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
+	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
+		return statusError{badRequest("Content-Encoding", "send it uncompressed", "the body is encoded as %.20q", coding), http.StatusUnsupportedMediaType}
+	}
+	if in.streams() {
+		into.FieldByIndex(in.body[0].index).Set(reflect.ValueOf(r.Body))
+		return nil
+	}
 	body := make([]byte, max(r.ContentLength, 0)) // the gateway has bounded and measured it
 	if _, err := io.ReadFull(r.Body, body); err != nil {
 		return badRequest("body", "send the request again", "the body could not be read: %v", err)
-	}
-	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
-		return statusError{badRequest("Content-Encoding", "send it uncompressed", "the body is encoded as %.20q", coding), http.StatusUnsupportedMediaType}
 	}
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	trimmed := bytes.Trim(body, " \t\r\n")

@@ -195,9 +195,10 @@ func renewClaim(q *request, in *struct {
 // completion, failure and release are the ways to end a lease, alone or in a batch.
 type (
 	completion struct {
-		Result     jsonform.Raw `json:"result" doc:"Any JSON value."`
-		ResultsKey string       `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
-		Cites      []string     `json:"cites" doc:"References to what the result rests on."`
+		Result      jsonform.Raw     `json:"result" doc:"Any JSON value."`
+		ResultsKey  string           `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
+		Cites       []string         `json:"cites" doc:"References to what the result rests on."`
+		Attachments jsonform.Uploads `json:"attachments" doc:"The files of the result, each as POST /uploads gave it."`
 		lastReport
 	}
 	failure struct {
@@ -214,7 +215,7 @@ type (
 )
 
 func (in completion) op() *boardpb.Complete {
-	return &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites}
+	return &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites, Attachments: in.Attachments.Messages()}
 }
 
 func (in failure) op() *boardpb.Fail {

@@ -212,6 +212,9 @@ func (r *reply) conforms(sent string) error {
 			req.Body, req.GetBody = io.NopCloser(strings.NewReader(cmp.Or(sent, "{}"))), nil
 		}
 		req.Header.Set("Content-Type", "application/json")
+		if httpapi.IsUpload(req) {
+			req.Header.Set("Content-Type", "application/octet-stream")
+		}
 		if err := openapi3filter.ValidateRequest(req.Context(), input); err != nil {
 			return err
 		}

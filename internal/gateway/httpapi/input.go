@@ -20,7 +20,7 @@ import (
 //	query:"limit"      a parameter; only a slice may be repeated, and a bare ?raw means true
 //	header:"If-Match"  a header
 //	json:"ttl_ms"      a member of the body, which is an object; an empty body counts as {}
-//	body:"value"       the whole body; a jsonform.Raw gets its bytes unchanged
+//	body:"value"       the whole body; a jsonform.Raw gets its bytes unchanged, and an io.Reader gets them unread
 //
 // A field may also have required:"true", enum:"one two" and doc:"A sentence.". Its type is a string,
 // bool, number, millis or jsonform.Raw, or a pointer, slice, map or struct of these. A pointer tells

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"raftboard/internal/inprocess"
 )
 
 // openAPI generates the document that describes the route table.
@@ -59,6 +61,8 @@ func components(named shapes) object {
 		headerItem:           "The key of the item whose work this is. Send it if the grant had a depth, so that a circle of triggers ends.",
 		headerLeanGrants:     "With true, a large grant has value_is_input instead of a value that repeats its input, and the answer begins with renew.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
+
+		inprocess.AttachmentsHeader: "With true, you also get items that have files. Otherwise they count as assigned to others.",
 	} {
 		parameters[name] = parameter("header", name, false, typeSchema("string"), doc)
 	}
@@ -95,7 +99,9 @@ func (r *route) operation(tag string, named shapes) object {
 		return object{"required": required, "content": object{mediaJSON: object{"schema": schema}}}
 	}
 	isRequired := func(f field) bool { return f.required }
-	if in := r.handler.input; len(in.body) > 0 {
+	if in := r.handler.input; in.streams() {
+		op["requestBody"] = described(object{"content": fileContent()}, in.body[0].doc)
+	} else if len(in.body) > 0 {
 		f := in.body[0]
 		op["requestBody"] = described(body(isRaw(f.typ) || slices.ContainsFunc(f.members, isRequired), f.schema(f.typ)), f.doc)
 	} else if len(in.members) > 0 {
@@ -105,6 +111,10 @@ func (r *route) operation(tag string, named shapes) object {
 		op["security"] = []object{}
 	}
 	return op
+}
+
+func fileContent() object {
+	return object{mediaFile: object{"schema": object{"type": "string", "format": "binary"}}}
 }
 
 func (r *route) parameters() []object {
@@ -117,6 +127,9 @@ func (r *route) parameters() []object {
 	}
 	if strings.Contains(r.answer, "Grant") || strings.Contains(r.answer, "NextClaim") {
 		list = append(list, reference("parameters", headerLeanGrants))
+	}
+	if strings.Contains(r.answer, "Grant") || slices.Contains([]string{"completeClaim", "runTxn", "getQueue"}, r.id) {
+		list = append(list, reference("parameters", inprocess.AttachmentsHeader))
 	}
 	add := func(in string, fields []field) {
 		for _, f := range fields {
@@ -153,6 +166,12 @@ func (r *route) responses(named shapes) object {
 		"200": object{"description": "The request succeeded.", "content": content, "headers": headers},
 		"4XX": reference("responses", "Problem"),
 		"5XX": reference("responses", "Problem"),
+	}
+	if r.answer == "" {
+		headers["ETag"] = object{"schema": typeSchema("string"), "description": "The SHA-256 of the whole file, in quotes."}
+		headers[headerRef] = object{"schema": typeSchema("string"), "description": "The version that has the file, as KEY@VERSION."}
+		responses["200"] = object{"description": "The file.", "content": fileContent(), "headers": headers}
+		responses["206"] = object{"description": "The bytes that Content-Range names.", "content": fileContent(), "headers": headers}
 	}
 	if r.cached {
 		responses["304"] = object{"description": "The version is the one that If-None-Match names."}

@@ -52,17 +52,18 @@ func queueRoutes() group {
 }
 
 type newItem struct {
-	Key      string       `json:"key" doc:"A key in a leased namespace."`
-	Value    jsonform.Raw `json:"value" doc:"The input for the worker: any JSON value."`
-	Priority *uint32      `json:"priority" doc:"From 0, which is claimed first, to 9. The default is 5."`
-	Delay    int64        `json:"delay_ms" doc:"How long nobody can claim the item."`
-	Needs    []string     `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
-	After    []string     `json:"after" doc:"Keys and patterns of the items that must have ended first, whether done, parked or cancelled."`
-	For      string       `json:"for" doc:"The only principal that can claim the item."`
-	Expected uint32       `json:"expected_dependents" doc:"How many items of later requests will need this one. keep_done spares it until they are posted."`
-	Source   string       `json:"source" doc:"Where the value comes from."`
-	Summary  string       `json:"summary" doc:"What the value says, on one line."`
-	Cites    []string     `json:"cites" doc:"References to what the value rests on."`
+	Key         string           `json:"key" doc:"A key in a leased namespace."`
+	Value       jsonform.Raw     `json:"value" doc:"The input for the worker: any JSON value."`
+	Priority    *uint32          `json:"priority" doc:"From 0, which is claimed first, to 9. The default is 5."`
+	Delay       int64            `json:"delay_ms" doc:"How long nobody can claim the item."`
+	Needs       []string         `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
+	After       []string         `json:"after" doc:"Keys and patterns of the items that must have ended first, whether done, parked or cancelled."`
+	For         string           `json:"for" doc:"The only principal that can claim the item."`
+	Expected    uint32           `json:"expected_dependents" doc:"How many items of later requests will need this one. keep_done spares it until they are posted."`
+	Source      string           `json:"source" doc:"Where the value comes from."`
+	Summary     string           `json:"summary" doc:"What the value says, on one line."`
+	Cites       []string         `json:"cites" doc:"References to what the value rests on."`
+	Attachments jsonform.Uploads `json:"attachments" doc:"The files of the input, each as POST /uploads gave it."`
 }
 
 func postItems(q *request, in *struct {
@@ -92,7 +93,8 @@ func postItems(q *request, in *struct {
 			return nil, badRequest("value", "give every item a value, which may be null", "the item %.256q has no value", it.Key)
 		}
 		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
-			After: it.After, Assignee: it.For, ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites})
+			After: it.After, Assignee: it.For, ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites,
+			Attachments: it.Attachments.Messages()})
 	}
 	held, err := q.parseLease(in.Lease)
 	if err != nil {
@@ -105,7 +107,7 @@ func postItems(q *request, in *struct {
 	}
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
-	plain := in.Priority == nil && in.Delay == 0 && len(in.Needs)+len(in.After) == 0 && in.For == ""
+	plain := in.Priority == nil && in.Delay == 0 && len(in.Needs)+len(in.After)+len(in.Attachments) == 0 && in.For == ""
 	if errors.Is(err, client.ErrNotActive) && single && plain && !in.SkipExisting && in.Backlog == nil {
 		// Creating its key also posts an item. Feature level 1 knows no other way, nor does level 2 under a lease.
 		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}

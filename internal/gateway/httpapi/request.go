@@ -27,10 +27,12 @@ const (
 	headerForgetLane     = "Raftboard-Forget-Lane"
 	headerIncarnation    = "Raftboard-Incarnation"
 	headerItem           = "Raftboard-Item"
+	headerRef            = "Raftboard-Ref"
 	headerRev            = "Raftboard-Rev"
 	headerStale          = "Raftboard-Stale"
 
 	mediaJSON = "application/json"
+	mediaFile = "application/octet-stream"
 )
 
 // errAnswered tells the frame that a handler has written its answer itself.
@@ -170,6 +172,9 @@ func (q *request) sendProblem(err error) {
 	q.setHeaders()
 	if res.GetReplayed() {
 		q.w.Header().Set(headerReplayed, "true")
+	}
+	if q.endpoint.handler.input.streams() && q.r.ContentLength != 0 && q.r.ProtoMajor == 1 {
+		q.w.Header().Set("Connection", "close") // or net/http would wait for the body first
 	}
 	status := problem.Status(res)
 	if e, ok := errors.AsType[statusError](err); ok {

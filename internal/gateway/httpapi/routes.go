@@ -15,7 +15,7 @@ func (a *api) groups() []group {
 		loopRoutes(),
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
-		keyRoutes(),
+		keyRoutes(), attachmentRoutes(),
 		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
@@ -46,7 +46,7 @@ type route struct {
 	id      string // the operationId
 	summary string
 	handler handler
-	answer  string // the shape of a 200; see shape.go
+	answer  string // the shape of a 200; see shape.go. It is "" if the answer is a file
 
 	media  []string // further content types of a 200, which the handler writes itself
 	cached bool     // it may answer 304

@@ -83,11 +83,16 @@ func editItems(q *request, in *struct {
 	For      *string      `json:"for" doc:"The only principal that can claim the item. An empty text lets anybody claim it."`
 	Value    jsonform.Raw `json:"value" doc:"The new input: any JSON value."`
 	Reason   string       `json:"reason" doc:"Why the item is changed."`
+
+	Attachments *jsonform.Uploads `json:"attachments,omitempty" doc:"Replaces the files of the input with these, each as POST /uploads gave it."`
 }) (jsonform.Object, error) {
-	if in.Priority == nil && in.Delay == nil && in.Needs == nil && in.After == nil && in.For == nil && in.Value == nil {
-		return nil, badRequest("body", "add one of: priority, delay_ms, needs, after, for, value", "the body names no change")
+	if in.Priority == nil && in.Delay == nil && in.Needs == nil && in.After == nil && in.For == nil && in.Value == nil && in.Attachments == nil {
+		return nil, badRequest("body", "add one of: priority, delay_ms, needs, after, for, value, attachments", "the body names no change")
 	}
 	changes := client.Changes{Priority: in.Priority, Needs: in.Needs, After: in.After, Assignee: in.For, Value: in.Value, Reason: in.Reason}
+	if in.Attachments != nil {
+		changes.Attachments = new(in.Attachments.Messages())
+	}
 	if in.Delay != nil {
 		changes.Delay = new(in.Delay.duration())
 	}

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"bytes"
 	"cmp"
+	"reflect"
 
 	"google.golang.org/protobuf/proto"
 
@@ -52,6 +54,7 @@ type valueInput struct {
 	Key        string   `path:"key"`
 	Value      verbatim `body:"value" doc:"Any JSON value. It is stored byte for byte."`
 	Text       bool     `query:"text" doc:"The body is plain text, which is stored as a JSON string."`
+	Envelope   bool     `query:"envelope" doc:"The body is an object with the members value and attachments, which lists files as POST /uploads gave them."`
 	Summary    string   `query:"summary" doc:"What the value says, on one line of at most 200 characters."`
 	Source     string   `query:"source" doc:"Where the value comes from."`
 	Cites      []string `query:"cite" doc:"A record that the value rests on, as KEY@VERSION."`
@@ -63,7 +66,11 @@ type valueInput struct {
 // operation returns the write without its condition, and the lease whose loop must send it.
 func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error) {
 	op := &boardpb.Set{Key: in.Key, Value: in.Value, Summary: in.Summary, Source: in.Source, Cites: in.Cites}
-	if in.Text {
+	if in.Envelope {
+		if err := in.openEnvelope(op); err != nil {
+			return nil, nil, err
+		}
+	} else if in.Text {
 		if err := checkText("body", string(in.Value)); err != nil {
 			return nil, nil, err
 		}
@@ -83,6 +90,24 @@ func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error)
 	generation, err := generationOf(in.Key, in.Generation, held)
 	op.Generation = generation
 	return op, cmp.Or(held, claim), cmp.Or(heldErr, claimErr, err)
+}
+
+// openEnvelope takes the value and its files from the body. A URL has no room for a thousand files.
+func (in *valueInput) openEnvelope(op *boardpb.Set) error {
+	if in.Text {
+		return badRequest("text", "leave it out, and send the text as a JSON string in value", "text and envelope exclude each other")
+	}
+	if err := checkJSON(in.Value); err != nil {
+		return err
+	}
+	var envelope struct {
+		Value       jsonform.Raw     `json:"value" required:"true"`
+		Attachments jsonform.Uploads `json:"attachments"`
+	}
+	into := reflect.ValueOf(&envelope).Elem()
+	err := decodeStruct("", bytes.TrimSpace(in.Value), fieldsOf(into.Type(), "json"), nil, into)
+	op.Value, op.Attachments = envelope.Value, envelope.Attachments.Messages()
+	return err
 }
 
 // generationOf is the generation that a write names for its key, by the parameter or by a lease handle.
@@ -137,7 +162,7 @@ func appendItem(q *request, in *appendItemInput) (jsonform.Object, error) {
 		return nil, err
 	}
 	op := &boardpb.Append{Key: set.Key, Value: set.Value, Summary: set.Summary, Source: set.Source, Cites: set.Cites,
-		Generation: set.Generation, ForClaim: set.ForClaim, Fence: set.Fence, Unique: in.Unique}
+		Generation: set.Generation, ForClaim: set.ForClaim, Fence: set.Fence, Unique: in.Unique, Attachments: set.Attachments}
 	return written(q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Append{Append: op}}))
 }
 

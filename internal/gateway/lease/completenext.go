@@ -31,7 +31,7 @@ func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle,
 	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrLimitKeys),
 		errors.Is(err, client.ErrRequestIDReused): // the first try may have arrived at level 1
 		why := refusalOf(err)
-		res, err := ls.Complete(ctx, who, h, &boardpb.Complete{Result: op.Result, ResultsKey: op.ResultsKey, Cites: op.Cites})
+		res, err := ls.Complete(ctx, who, h, &boardpb.Complete{Result: op.Result, ResultsKey: op.ResultsKey, Cites: op.Cites, Attachments: op.Attachments})
 		return Completed{Result: res, Claim: why}, err
 	}
 	return Completed{}, err

@@ -60,7 +60,7 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
 	}
-	return describeGrants(a, grants)
+	return describeGrants(ctx, a, grants)
 }
 
 // take lets a bridge ask without a wait first, because a grant to a waiting claim takes two more commits to confirm.
@@ -75,11 +75,14 @@ func (a *Agent) take(ctx context.Context, req lease.Request) ([]lease.Grant, *bo
 	return a.Loops.Claim(ctx, a.Caller, req)
 }
 
-func describeGrants(a *Agent, grants []lease.Grant) (*client.Observation, error) {
-	heads := make([]string, len(grants))
+func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant) (*client.Observation, error) {
+	heads, files := make([]string, len(grants)), make([]string, len(grants))
 	next := "To save partial work, and when you are done, call bb_finish with the lease."
 	for i, g := range grants {
 		a.Depths.note(g.Result.Depth)
+		if g.Result.HasAttachments {
+			files[i] = itemFiles(ctx, a.board(), g.Handle.Key, fileListBytes/len(grants))
+		}
 		lead := "claimed"
 		if g.Result.Renewed {
 			// A subagent shares its parent's session, and so would be granted its parent's item.
@@ -99,6 +102,7 @@ func describeGrants(a *Agent, grants []lease.Grant) (*client.Observation, error)
 			if details := describeGrant(g, room); len(details) > 0 {
 				out.add("%s", modeltext.FenceItem(g.Input, details.String()))
 			}
+			out[len(out)-1] += files[i]
 		}
 		return out.String() + "\n" + next, nil
 	}))

@@ -227,6 +227,9 @@ func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += " by " + strings.Join(row.BlockedBy, ", ")
 	}
+	if l.HasAttachments {
+		line += ", with input files"
+	}
 	if l.Assignee != "" {
 		line += ", assigned to " + l.Assignee
 	}

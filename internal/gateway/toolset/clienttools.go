@@ -13,6 +13,10 @@ import (
 // clientTools are the tools that the Go client runs for the gateway.
 func clientTools(defs []tooldef.Def) (tools []Tool) {
 	for _, d := range defs {
+		if d.Name == "bb_read" {
+			tools = append(tools, readTool(d))
+			continue
+		}
 		tools = append(tools, Tool{Tool: client.Tool{Name: d.Name, Description: d.Description, InputSchema: d.Schema}, Effect: d.Effect, surface: d.Surface,
 			run: func(ctx context.Context, a *Agent, input []byte) (*client.Observation, error) {
 				return useClientTool(ctx, a, d, input)

@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attempttext"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/modeltext"
 	"raftboard/internal/stepkey"
 )
 
@@ -84,7 +85,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		}
 		if a.Outputs != nil && h == *a.Item {
 			if op.Attachments, err = a.Outputs(ctx, a.board()); err != nil {
-				return nil, err
+				return outputsRefused(err), nil
 			}
 		}
 		if res, err = a.Loops.Complete(ctx, a.Caller, h, op); err == nil && attempttext.Offered(res) {
@@ -103,6 +104,19 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	}
 	a.finished(h.Key, h.Generation)
 	return &client.Observation{Outcome: "ok", Text: text + ". " + a.nextStep(), Ref: res.ResultRef, Version: res.Version}, nil
+}
+
+// outputsRefused fences the cause, because it quotes the names of files.
+func outputsRefused(err error) *client.Observation {
+	outcome, cause, next := "bad_request", err.Error(), "Correct the files in $RAFTBOARD_OUT, and call bb_finish again; or call it with the action fail"
+	if refused, is := errors.AsType[*client.Error](err); is {
+		outcome, cause = modeltext.Outcome(refused.Result), refused.Result.Message
+		if outcome != "bad_request" && outcome != "too_large" {
+			next = "Wait a little and call bb_finish again, or call it with the action release and a retry_after"
+		}
+	}
+	return &client.Observation{Outcome: outcome,
+		Text: outcome + ": your files could not be attached, so the item is not completed.\n" + modeltext.Fence(cause) + "\n" + next}
 }
 
 // release gives an item back untried, and says what became of it.

@@ -273,6 +273,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += " by " + strings.Join(item.BlockedBy, ", ")
 	}
+	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)
 	if line += landingLines(item.Landing, room); text == "" {
 		return line
 	}

@@ -46,6 +46,11 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 	if slices.ContainsFunc(append(in.Keys, in.Key), func(key string) bool { return key != "" && key != h.Key }) {
 		return nil, badInput("you were started for %s, and can claim nothing else; without key and keys you get that item", h.Key)
 	}
+	files := func() string { return "" }
+	if record.HasAttachments || len(record.Needs)+len(record.After) > 0 {
+		files = concurrent.Start(func() string { return itemFiles(ctx, a.board(), h.Key, fileListBytes) })
+		defer files()
+	}
 	g, err := grantOf(ctx, a, record)
 	if err != nil {
 		return nil, err
@@ -55,7 +60,7 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 		omitted = fmt.Sprintf("It needed %d more items; bb_claims with status done lists their results.\n", n)
 	}
 	return ok("claimed %s (generation %d, attempt %d, renewed for you; it is your only item)\nlease: %s\n%s\n%s%s",
-		h.Key, h.Generation, g.Attempt, h, fencedGrant(g, pageBytes), omitted, modeltext.ItemRules)
+		h.Key, h.Generation, g.Attempt, h, fencedGrant(g, pageBytes)+files(), omitted, modeltext.ItemRules)
 }
 
 // grantOf reads what the claim of a held item answered. It lists at most a page of the prerequisites.
