@@ -150,6 +150,8 @@ func (d *decoder) command(b []byte, s *slot) bool {
 			c.Incarnation, ok = same(&d.life, f.bytes)
 		case f.is(9, protowire.VarintType):
 			c.Entropy = f.number
+		case f.is(13, protowire.VarintType):
+			c.TakesAttachments = f.number != 0
 		case f.is(53, protowire.BytesType):
 			ok = d.posts.txn(f.bytes, c)
 		case f.is(64, protowire.BytesType):

@@ -47,15 +47,15 @@ func checkComplete(o *boardpb.Complete) *boardpb.Result {
 		return r
 	}
 	if o.ResultsKey != "" {
-		if o.Result == nil {
+		if resultOf(o) == nil {
 			return bad("result", "results_key without a result to store")
 		}
 		if r := checkKey(o.ResultsKey); r != nil {
 			return r
 		}
 	}
-	if o.Result != nil {
-		return firstBad(checkValue("result", o.Result), checkCites(o.Cites))
+	if result := resultOf(o); result != nil {
+		return firstBad(checkValue("result", result), checkCites(o.Cites), checkAttachments(o.Attachments))
 	}
 	if len(o.Cites) > 0 {
 		return bad("cites", "cites without a result that could cite")

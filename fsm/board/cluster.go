@@ -22,9 +22,13 @@ var (
 	nodeDropOp   = newOp(operation[*boardpb.NodeDrop]{role: nodesOnly, manage: dropNode})
 	clusterSetOp = newOp(operation[*boardpb.ClusterSet]{role: operators, manage: setCluster,
 		usesLevel3: func(o *boardpb.ClusterSet) bool { return o != nil && o.MemoryBudgetBytes != nil },
+		usesLevel4: func(o *boardpb.ClusterSet) bool { return o != nil && o.AttachmentGraceMs != nil },
 		check: func(o *boardpb.ClusterSet) *boardpb.Result {
 			if ms := o.GetGraceMs(); ms < 0 || ms > state.MaxGraceMs {
 				return bad("grace_ms", "%d ms; 0 to %d", ms, state.MaxGraceMs)
+			}
+			if ms := o.GetAttachmentGraceMs(); o.AttachmentGraceMs != nil && (ms < state.MinAttachmentGraceMs || ms > state.MaxAttachmentGraceMs) {
+				return bad("attachment_grace_ms", "%d ms; give at least one second, and at most ten years", ms)
 			}
 			return checkBudget(o.GetMemoryBudgetBytes())
 		}})
@@ -52,6 +56,7 @@ func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boar
 		if o.GraceMs != nil {
 			rec.GraceMs = *o.GraceMs
 		}
+		rec.AttachmentGraceMs = cmp.Or(o.GetAttachmentGraceMs(), rec.AttachmentGraceMs)
 		if o.MemoryBudgetBytes != nil { // the operator decides from now on, so the upgrade's floor goes
 			rec.MemoryBudgetBytes, rec.MemoryFloorBytes = *o.MemoryBudgetBytes, 0
 		}

@@ -10,6 +10,24 @@ import (
 	"raftboard/internal/hint"
 )
 
+// editedInput is the write that replaces an input, which is nil if it was lost.
+func editedInput(x *state.Txn, key string, input *boardpb.Entry, value []byte, files *boardpb.AttachmentList) (write, *boardpb.Result) {
+	shown := state.ScopeOf(x.Cluster(), x.Command().GetActor()).Shown(input)
+	w := write{key: key, value: value, files: input.GetAttachments(), hadFiles: shown.GetAttachments()}
+	if files != nil {
+		w.files = files.Attachments
+	}
+	switch {
+	case shown != input && (value == nil || files == nil && attaches(input)):
+		return w, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: key, Field: fieldWithheld}
+	case value == nil && input == nil:
+		return w, &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Field: fieldInput}
+	case value == nil:
+		w.value, w.copyOf = input.Value, input
+	}
+	return w, nil
+}
+
 // pairWithInput notes in a copy of an item that its attempts so far, and a result that was sent back, were made from
 // the input that an edit now replaces. Their partial work leaves partial_refs, because workers resume from that list.
 func pairWithInput(l *boardpb.Lease, inputRef string) {

@@ -1,7 +1,6 @@
 package board
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -18,6 +17,7 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 		return o.GetFence() != nil || o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0 ||
 			slices.ContainsFunc(o.GetItems(), isSteered)
 	},
+	usesLevel4: func(o *boardpb.Enqueue) bool { return slices.ContainsFunc(o.GetItems(), attaches) },
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
@@ -104,7 +104,7 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	l, row := x.Lease(item.Key), progress.part.GetOffset()+uint64(i)
 	input, taken := inputOf(x, l), progress.took(x, row, item.Key)
 	// A key that was claimed by name and finished has no input, and stands in the item's way all the same.
-	different := input != nil && !bytes.Equal(input.Value, item.Value) || !l.GetPosted() && !taken && x.AtLevel(state.Level3)
+	different := input != nil && !isInput(input, item.Value, item.Attachments) || !l.GetPosted() && !taken && x.AtLevel(state.Level3)
 	tally.Existing++
 	if different {
 		if tally.Different++; tally.Different == 1 {
@@ -146,7 +146,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	if r := CheckWaitsExist(x, item.Needs, item.After); r != nil {
 		return r
 	}
-	r := put(x, write{key: item.Key, value: item.Value, source: item.Source, summary: item.Summary, cites: item.Cites, after: item.After})
+	r := put(x, write{key: item.Key, value: item.Value, source: item.Source, summary: item.Summary, cites: item.Cites, after: item.After, files: item.Attachments})
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
@@ -199,7 +199,8 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 }
 
 func checkItem(item *boardpb.Item) *boardpb.Result {
-	if r := checkSet(&boardpb.Set{Key: item.GetKey(), Value: item.GetValue(), Source: item.GetSource(), Summary: item.GetSummary(), Cites: item.GetCites()}); r != nil {
+	if r := checkSet(&boardpb.Set{Key: item.GetKey(), Value: item.GetValue(), Source: item.GetSource(), Summary: item.GetSummary(), Cites: item.GetCites(),
+		Attachments: item.GetAttachments()}); r != nil {
 		return r
 	}
 	return checkOrder(item)
@@ -318,5 +319,5 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%s is blocked until its prerequisites are done: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"take other work, or see how they stand: {why $key}"
 	}
-	return explainSteering(r)
+	return explainFiles(r)
 }

@@ -30,16 +30,23 @@ type write struct {
 	unique     bool     // an item that is there already is not added again, where the namespace says so
 	always     bool     // the result of a finished item: may use the reserve above the cap
 	checkOnly  bool     // nothing is written, and the answer is nil if it would have been
+
+	files    []*boardpb.Attachment
+	hadFiles []*boardpb.Attachment // of the input that an edit replaces; they need no ticket
+	copyOf   *boardpb.Entry        // that input, if only its files change
 }
 
 // constant: the operations on entries.
 var (
 	setOp = keyOp(operation[*boardpb.Set]{role: writers, surface: kvSurface, flags: says, check: checkSet, apply: Set, usesLevel2: (*boardpb.Set).GetKeep,
-		keys: func(o *boardpb.Set) []string { return refKeys(o.Key, o.Fence, o.ForClaim) }})
+		usesLevel4: attaches[*boardpb.Set],
+		keys:       func(o *boardpb.Set) []string { return refKeys(o.Key, o.Fence, o.ForClaim) }})
 	appendOp = keyOp(operation[*boardpb.Append]{role: writers, surface: kvSurface, flags: says, apply: Append, usesLevel2: (*boardpb.Append).GetKeep,
-		keys: func(o *boardpb.Append) []string { return refKeys(o.Key, o.Fence, o.ForClaim) },
+		usesLevel4: attaches[*boardpb.Append],
+		keys:       func(o *boardpb.Append) []string { return refKeys(o.Key, o.Fence, o.ForClaim) },
 		check: func(o *boardpb.Append) *boardpb.Result {
-			return checkSet(&boardpb.Set{Key: o.Key, Value: o.Value, Source: o.Source, Summary: o.Summary, ForClaim: o.ForClaim, Fence: o.Fence, Cites: o.Cites})
+			return checkSet(&boardpb.Set{Key: o.Key, Value: o.Value, Source: o.Source, Summary: o.Summary, ForClaim: o.ForClaim, Fence: o.Fence, Cites: o.Cites,
+				Attachments: o.Attachments})
 		}})
 	deleteOp = keyOp(operation[*boardpb.Delete]{role: writers, surface: kvSurface, flags: says, apply: Delete})
 )
@@ -67,19 +74,19 @@ func checkSet(o *boardpb.Set) *boardpb.Result {
 		return bad("if_version", "either a version or overwrite")
 	}
 	return firstBad(checkKey(o.Key), checkValue("value", o.Value), checkText("source", o.Source, state.MaxText), checkSummary(o.Summary),
-		checkRef("for_claim", o.ForClaim), checkRef("fence", o.Fence), checkCites(o.Cites))
+		checkRef("for_claim", o.ForClaim), checkRef("fence", o.Fence), checkCites(o.Cites), checkAttachments(o.Attachments))
 }
 
 // Set stores one value at a version the caller knows (SPEC KV-3). Under a leased
 // namespace the first version posts the item (LS-13), every later one is fenced (LS-6).
 func Set(x *state.Txn, o *boardpb.Set) *boardpb.Result {
-	return put(x, write{key: o.Key, value: o.Value, ifVersion: o.IfVersion, overwrite: o.Overwrite, keep: o.Keep,
+	return put(x, write{key: o.Key, value: o.Value, ifVersion: o.IfVersion, overwrite: o.Overwrite, keep: o.Keep, files: o.Attachments,
 		generation: o.Generation, source: o.Source, forClaim: o.ForClaim, fence: o.Fence, cites: o.Cites, summary: o.Summary})
 }
 
 // Append adds one item to a key. It never conflicts (SPEC KV-6).
 func Append(x *state.Txn, o *boardpb.Append) *boardpb.Result {
-	return put(x, write{key: o.Key, value: o.Value, append: true, unique: o.Unique, keep: o.Keep,
+	return put(x, write{key: o.Key, value: o.Value, append: true, unique: o.Unique, keep: o.Keep, files: o.Attachments,
 		generation: o.Generation, source: o.Source, forClaim: o.ForClaim, fence: o.Fence, cites: o.Cites, summary: o.Summary})
 }
 
@@ -242,13 +249,22 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if w.cause != "" && !slices.Contains(cites, w.cause) {
 		cites = append(cites, w.cause)
 	}
+	if len(w.files) > 0 {
+		if r := admitFiles(x, &w); r != nil {
+			return r
+		}
+	}
 	if w.unique && space.Unique {
-		if same := x.SameItem(w.key, w.value); same != nil {
+		if same := x.SameItemWith(w.key, w.value, w.files); same != nil {
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: w.key, Version: same.Version, DuplicateOf: refOf(w.key, same.Version)}
 		}
 	}
 	cur := x.Key(w.key)
 	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Keep: w.keep, Cites: cites}
+	e.Attachments = withoutTickets(w.files)
+	if was := w.copyOf; was != nil { // what a trigger has copied stays withheld from those who cannot read its cause
+		e.Summary, e.Source, e.Cites, e.Triggered, e.Depth, e.Chain = was.Summary, was.Source, was.Cites, was.Triggered, was.Depth, was.Chain
+	}
 	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2) && !planted.Bug("M41")
 	if posts && x.HasTriggers() { // a circle may lead through items that a specialist posts
 		origin := OriginOfWork(x)
@@ -301,7 +317,8 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 }
 
 func noLarger(e, than *boardpb.Entry) bool {
-	return len(e.Value) <= len(than.Value) && len(e.Source) <= len(than.Source) && len(e.Summary) <= len(than.Summary) && len(e.Cites) <= len(than.Cites)
+	return len(e.Value) <= len(than.Value) && len(e.Source) <= len(than.Source) && len(e.Summary) <= len(than.Summary) && len(e.Cites) <= len(than.Cites) &&
+		state.AttachmentsBytes(e.Attachments) <= state.AttachmentsBytes(than.Attachments)
 }
 
 // fullBoard refuses what does not fit under the board's cap, or into the cluster's memory budget.

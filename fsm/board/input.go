@@ -1,6 +1,8 @@
 package board
 
 import (
+	"bytes"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -17,6 +19,11 @@ func inputOf(from versionSource, l *boardpb.Lease) *boardpb.Entry {
 		return nil
 	}
 	return from.EntryAt(l.Key, state.PostedVersion(l, from.Key(l.Key)))
+}
+
+// isInput tells whether a version, which may be nil, has this value and these files.
+func isInput(e *boardpb.Entry, value []byte, files []*boardpb.Attachment) bool {
+	return bytes.Equal(e.GetValue(), value) && state.SameAttachments(e.GetAttachments(), files)
 }
 
 // lostInput tells whether the board gave up an item's input before it reached feature level 3.

@@ -1,7 +1,6 @@
 package board
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -61,16 +60,26 @@ func Because(ours, said string) string {
 
 // ReplaceInput stores another input for an item that nobody holds, and returns a copy of its record that names it.
 func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease, *boardpb.Result) {
+	return EditInput(x, l, value, nil)
+}
+
+// EditInput is ReplaceInput for the value, the files or both. What is nil stays as it is.
+func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.AttachmentList) (*boardpb.Lease, *boardpb.Result) {
 	if r := mayPost(x, l.Key); r != nil {
 		return nil, r
 	}
 	poster, replaced := Poster(x, l), inputOf(x, l)
-	replacedVersion, differs := state.PostedVersion(l, x.Key(l.Key)), !bytes.Equal(replaced.GetValue(), value)
-	r := store(x, x.Space(l.Key), write{key: l.Key, value: value}, nil, false)
+	w, r := editedInput(x, l.Key, replaced, value, files)
+	if r != nil {
+		return nil, r
+	}
+	replacedVersion, differs := state.PostedVersion(l, x.Key(l.Key)), !isInput(replaced, w.value, w.files)
+	r = store(x, x.Space(l.Key), w, nil, false)
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, r
 	}
 	next := x.CloneLease(x.Lease(l.Key))
+	next.HasAttachments = len(w.files) > 0
 	if next.PostedVersion, next.Poster = r.Version, ""; poster != Caller(x) {
 		next.Poster = poster
 	}

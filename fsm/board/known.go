@@ -12,9 +12,9 @@ func allKnown(c *boardpb.Command) bool {
 	var ok bool
 	switch op := c.Op.(type) {
 	case *boardpb.Command_Set:
-		ok = known(op.Set) && known(op.Set.GetForClaim()) && known(op.Set.GetFence())
+		ok = known(op.Set) && known(op.Set.GetForClaim()) && known(op.Set.GetFence()) && !attaches(op.Set)
 	case *boardpb.Command_Append:
-		ok = known(op.Append) && known(op.Append.GetForClaim()) && known(op.Append.GetFence())
+		ok = known(op.Append) && known(op.Append.GetForClaim()) && known(op.Append.GetFence()) && !attaches(op.Append)
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}
@@ -26,7 +26,7 @@ func stepsKnown(steps []*boardpb.WorkStep) bool {
 		var ok bool
 		switch op := step.GetOp().(type) {
 		case *boardpb.WorkStep_Complete:
-			ok = known(op.Complete) && known(op.Complete.GetNext())
+			ok = known(op.Complete) && known(op.Complete.GetNext()) && !attaches(op.Complete)
 		case *boardpb.WorkStep_Fail:
 			ok = known(op.Fail)
 		case *boardpb.WorkStep_Release:

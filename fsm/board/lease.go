@@ -30,7 +30,7 @@ var (
 		reach: func(o *boardpb.Complete) Reach {
 			return Reach{Keys: withCited([]string{o.Key, cmp.Or(o.ResultsKey, o.Key)}, o)}
 		},
-		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete,
+		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete, usesLevel4: attaches[*boardpb.Complete],
 		usesLevel3: func(o *boardpb.Complete) bool { return limitsAttempt(o.GetNext()) }})
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
 		check: func(o *boardpb.Fail) *boardpb.Result {
@@ -296,6 +296,7 @@ func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
 	next := renew(x, l, o.ExtendMs)
 	r = granted(x, next)
 	r.Value, r.Author, r.AuthorWallMs, r.Previous, r.Needs, r.Retried = nil, "", 0, nil, nil, nil // the caller has them
+	r.HasAttachments = false
 	return r
 }
 
@@ -339,7 +340,7 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes})
 	}
 	var out *boardpb.Result
-	if o.Result == nil {
+	if resultOf(o) == nil {
 		out = x.NewResult()
 	} else if out = storeResult(x, o, false); out.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return out
@@ -382,7 +383,7 @@ func resultsAllowed(x *state.Txn, key string) *boardpb.Result {
 }
 
 func storeResult(x *state.Txn, o *boardpb.Complete, checkOnly bool) *boardpb.Result {
-	w := write{key: o.Key, generation: o.Generation, value: o.Result, overwrite: true, always: true, cites: o.Cites, checkOnly: checkOnly}
+	w := write{key: o.Key, generation: o.Generation, value: resultOf(o), files: o.Attachments, overwrite: true, always: true, cites: o.Cites, checkOnly: checkOnly}
 	w.cause = x.OriginOf(o.Key).Cause
 	if o.ResultsKey != "" {
 		w.key, w.generation, w.forClaim = o.ResultsKey, 0, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}

@@ -25,6 +25,9 @@ func checkLimits(s *boardpb.BoardSettings) *boardpb.Result {
 		{"max_audit", uint64(s.MaxAudit), state.MaxAudit},
 		{"conflict_names", uint64(s.ConflictNames), state.MaxConflictNames},
 		{"lease_states", uint64(s.LeaseStates), state.MaxLeaseStates},
+		{fieldFileBytes, s.GetMaxAttachmentBytes(), state.MaxAttachmentBytes},
+		{fieldItemBytes, s.GetMaxItemAttachmentBytes(), state.MaxAttachmentBytes},
+		{fieldBoardBytes, s.GetMaxBoardAttachmentBytes(), state.MaxAttachmentBytes},
 	} {
 		if limit.got > limit.most {
 			return bad(limit.name, "%d, at most %d", limit.got, limit.most)

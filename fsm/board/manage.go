@@ -16,12 +16,12 @@ var (
 	boardCreateOp = boardOp(operation[*boardpb.BoardCreate]{flags: recallsAll, recall: recallNewBoard, manage: BoardCreate,
 		usesLevel2: func(o *boardpb.BoardCreate) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardCreate) bool { return exceedsOldCap(o.GetSettings()) },
-		usesLevel4: func(o *boardpb.BoardCreate) bool { return setsLogs(o.GetSettings()) },
+		usesLevel4: func(o *boardpb.BoardCreate) bool { return setsLevel4(o.GetSettings()) },
 		check:      func(o *boardpb.BoardCreate) *boardpb.Result { return checkSettings(o.Settings, false) }})
 	boardSetOp = boardOp(operation[*boardpb.BoardSet]{flags: recallsAll, manage: BoardSet, build: buildIndexes,
 		usesLevel2: func(o *boardpb.BoardSet) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardSet) bool { return exceedsOldCap(o.GetSettings()) },
-		usesLevel4: func(o *boardpb.BoardSet) bool { return setsLogs(o.GetSettings()) },
+		usesLevel4: func(o *boardpb.BoardSet) bool { return setsLevel4(o.GetSettings()) },
 		check:      func(o *boardpb.BoardSet) *boardpb.Result { return checkSettings(o.Settings, true) },
 		jobName:    func(o *boardpb.BoardSet) string { return "the change of the namespaces of board " + o.Name },
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
@@ -53,7 +53,9 @@ func boardOp[O interface {
 	return newOp(op)
 }
 
-func setsLogs(s *boardpb.BoardSettings) bool { return s != nil && s.KeepLogs != nil }
+func setsLevel4(s *boardpb.BoardSettings) bool {
+	return s != nil && (s.KeepLogs != nil || cmp.Or(s.MaxAttachmentBytes, s.MaxItemAttachmentBytes, s.MaxBoardAttachmentBytes) != nil)
+}
 
 func setsRetention(s *boardpb.BoardSettings) bool {
 	return slices.ContainsFunc(s.GetNamespaces(), func(ns *boardpb.Namespace) bool {
@@ -163,7 +165,10 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 		settings.Namespaces = x.Settings().Namespaces
 	}
 	resetToDefaults(s, settings, x.Settings())
-	settings.KeepLogs = cmp.Or(settings.KeepLogs, x.Settings().KeepLogs) // older clients do not know it
+	settings.KeepLogs = cmp.Or(settings.KeepLogs, x.Settings().KeepLogs) // older clients do not know these
+	settings.MaxAttachmentBytes = cmp.Or(settings.MaxAttachmentBytes, x.Settings().MaxAttachmentBytes)
+	settings.MaxItemAttachmentBytes = cmp.Or(settings.MaxItemAttachmentBytes, x.Settings().MaxItemAttachmentBytes)
+	settings.MaxBoardAttachmentBytes = cmp.Or(settings.MaxBoardAttachmentBytes, x.Settings().MaxBoardAttachmentBytes)
 	schema, bad := state.CompileSchema(settings.Namespaces)
 	if bad != nil {
 		return bad

@@ -36,6 +36,7 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 		r.PostedVersion = posted
 	}
 	r.Depth = x.OriginOf(r.Key).Depth
+	r.HasAttachments = x.HasAttachments() && jobMayGetFiles(x, l)
 	for _, key := range l.GetNeeds() {
 		one := &boardpb.Need{Key: key, Purged: true}
 		if need := x.Lease(key); state.IsPrerequisite(need, l) {

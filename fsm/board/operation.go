@@ -174,7 +174,7 @@ func eachOperation(c *boardpb.Command, visit func(op *descriptor, o any)) {
 // RequiredLevel is the feature level that a command needs.
 func RequiredLevel(c *boardpb.Command) uint32 {
 	level := uint32(1)
-	if c.GetUnderItem() != "" || c.GetWithReport() != nil {
+	if c.GetUnderItem() != "" || c.GetWithReport() != nil || c.GetTakesAttachments() {
 		level = state.Level4
 	}
 	eachOperation(c, func(op *descriptor, o any) {

@@ -17,6 +17,7 @@ var operations = byMessage(
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp, workBatchOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
 	triggerAddOp, triggerRemoveOp, reportOp, reviewOp, movePointerOp,
+	uploadBeginOp, uploadEndOp, attachmentSweepOp,
 	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,
 	phaseReopenOp, phaseResolveOp, phaseSettleOp,

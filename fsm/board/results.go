@@ -39,7 +39,8 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 	visit := func(key string, l *boardpb.Lease) bool {
 		if status := l.Status(); p.Match(key) && (l.State == done || q.Unfinished && status != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED) {
 			item := anyStatus(b, l)
-			if !page.fits(len(key) + len(l.ResultRef) + len(item.Input.GetValue()) + len(item.Result.GetValue()) + len(l.Reason) + noteBytes(b, key)) {
+			files := state.AttachmentsBytes(item.Input.GetAttachments()) + state.AttachmentsBytes(item.Result.GetAttachments())
+			if !page.fits(len(key) + files + len(l.ResultRef) + len(item.Input.GetValue()) + len(item.Result.GetValue()) + len(l.Reason) + noteBytes(b, key)) {
 				next = last
 				return false
 			}

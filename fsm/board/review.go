@@ -110,13 +110,14 @@ func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb
 func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Result {
 	v = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes}
 	x.PutItemReview(v) // the new offer may have the room of the last
-	if o.Result != nil {
+	if resultOf(o) != nil {
 		if r := storeResult(x, o, true); r != nil {
 			return r
 		}
 	}
 	cites, _ := resolveCites(x, o.Cites) // storeResult has checked them
-	v.Offer = &boardpb.Offer{Worker: Caller(x), Result: bytes.Clone(o.Result), ResultsKey: strings.Clone(o.ResultsKey), Cites: cites}
+	v.Offer = &boardpb.Offer{Worker: Caller(x), Result: bytes.Clone(o.Result), ResultsKey: strings.Clone(o.ResultsKey), Cites: cites,
+		Attachments: withoutTickets(o.Attachments)}
 	if r := checkGrowth(x, o.Key, x.FitsBudgetReserve); r != nil {
 		return r
 	}

@@ -16,7 +16,7 @@ var (
 	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents})
 	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
 		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
-	}})
+	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil }})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
 		check: checkQueueSet, recall: recallTally, reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
 )
@@ -90,7 +90,7 @@ func checkRetry(o *boardpb.RetryItems) *boardpb.Result {
 }
 
 func checkEdit(o *boardpb.EditItems) *boardpb.Result {
-	if o.Priority == nil && o.DelayMs == nil && o.Needs == nil && o.After == nil && o.Assignee == nil && o.Value == nil {
+	if o.Priority == nil && o.DelayMs == nil && o.Needs == nil && o.After == nil && o.Assignee == nil && o.Value == nil && o.Attachments == nil {
 		return bad("edit", "name a change: priority, delay, needs, after, assignee or value")
 	}
 	if o.Value != nil {
@@ -101,6 +101,7 @@ func checkEdit(o *boardpb.EditItems) *boardpb.Result {
 	return firstBad(
 		checkSelection(o.Items, "edit takes the items that nobody holds", func(s boardpb.ItemStatus) bool { return s != boardpb.ItemStatus_ITEM_STATUS_HELD }),
 		checkText("reason", o.Reason, state.MaxText),
+		checkAttachments(o.Attachments.GetAttachments()),
 		checkOrder(&boardpb.Item{Key: "the item", Priority: o.Priority, DelayMs: o.GetDelayMs(), Needs: o.Needs.GetKeys(), After: o.After.GetKeys(),
 			Assignee: o.GetAssignee()}))
 }

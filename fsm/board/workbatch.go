@@ -14,6 +14,9 @@ import (
 // because each takes a commit of its own.
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
+	usesLevel4: func(o *boardpb.WorkBatch) bool {
+		return slices.ContainsFunc(o.GetSteps(), func(step *boardpb.WorkStep) bool { return attaches(step.GetComplete()) })
+	},
 	check: func(o *boardpb.WorkBatch) *boardpb.Result {
 		switch n := len(o.Steps); {
 		case n == 0:
@@ -70,7 +73,7 @@ func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
 	if one.Loop == c.Loop { // a seq means nothing in another loop
 		one.Seq, one.Floor = c.Seq, c.Floor
 	}
-	s.joins = step.GetJoins()
+	s.joins, one.TakesAttachments = step.GetJoins(), c.TakesAttachments
 	switch o := step.GetOp().(type) {
 	case *boardpb.WorkStep_Complete:
 		s.complete.Complete, one.Op = o.Complete, &s.complete

@@ -144,7 +144,8 @@ type UploadBegin struct {
 	Board         string                 `protobuf:"bytes,3,opt,name=board,proto3" json:"board,omitempty"` // "": a node copies a file that a board has already, so no limit applies
 	Principal     string                 `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"`
 	Size          uint64                 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
-	Renew         bool                   `protobuf:"varint,6,opt,name=renew,proto3" json:"renew,omitempty"` // only keep the upload from being abandoned; not_found if it has ended
+	Renew         bool                   `protobuf:"varint,6,opt,name=renew,proto3" json:"renew,omitempty"`  // only keep the upload from being abandoned; not_found if it has ended
+	Sha256        string                 `protobuf:"bytes,7,opt,name=sha256,proto3" json:"sha256,omitempty"` // recorded before the manifest is written, so that a sweep finds it; not_found if it has another
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -221,6 +222,13 @@ func (x *UploadBegin) GetRenew() bool {
 	return false
 }
 
+func (x *UploadBegin) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
 // UploadEnd makes a file of an upload whose bytes are durable. If the cluster has that content already, the upload is
 // discarded instead. Either way, Result.attachments has the ticket. Sent again, it gives the same ticket or not_found.
 type UploadEnd struct {
@@ -291,15 +299,13 @@ func (x *UploadEnd) GetReplaces() string {
 	return ""
 }
 
-// AttachmentSweep records what a node has found in a View. It passes over a file that was uploaded or attached since,
-// and over all files if a board may have gained references in another way. Each list has at most 256 elements.
+// AttachmentSweep names records to bring up to date. The state machine judges them as it finds them, so a sweep that
+// comes late does no harm. It removes no file while a fork or a restore runs. Each list has at most 256 elements.
 type AttachmentSweep struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	SeenIndex     uint64                 `protobuf:"varint,1,opt,name=seen_index,json=seenIndex,proto3" json:"seen_index,omitempty"` // of that View
-	SeenRestores  uint64                 `protobuf:"varint,2,opt,name=seen_restores,json=seenRestores,proto3" json:"seen_restores,omitempty"`
-	Files         []*FileUsers           `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`         // a file that has had no users for the grace period is removed, and its upload discarded
-	Abandoned     []string               `protobuf:"bytes,4,rep,name=abandoned,proto3" json:"abandoned,omitempty"` // uploads to discard, unless they were renewed
-	Deleted       []string               `protobuf:"bytes,5,rep,name=deleted,proto3" json:"deleted,omitempty"`     // discarded uploads whose bytes are gone, so their records go too
+	Files         []string               `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`         // hashes. A file that has had no users for the grace period goes, and its upload is discarded
+	Abandoned     []string               `protobuf:"bytes,2,rep,name=abandoned,proto3" json:"abandoned,omitempty"` // uploads to discard, unless they were renewed
+	Deleted       []string               `protobuf:"bytes,3,rep,name=deleted,proto3" json:"deleted,omitempty"`     // discarded uploads whose bytes are gone, so their records go too
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -334,21 +340,7 @@ func (*AttachmentSweep) Descriptor() ([]byte, []int) {
 	return file_fsm_pb_attachments_proto_rawDescGZIP(), []int{4}
 }
 
-func (x *AttachmentSweep) GetSeenIndex() uint64 {
-	if x != nil {
-		return x.SeenIndex
-	}
-	return 0
-}
-
-func (x *AttachmentSweep) GetSeenRestores() uint64 {
-	if x != nil {
-		return x.SeenRestores
-	}
-	return 0
-}
-
-func (x *AttachmentSweep) GetFiles() []*FileUsers {
+func (x *AttachmentSweep) GetFiles() []string {
 	if x != nil {
 		return x.Files
 	}
@@ -365,58 +357,6 @@ func (x *AttachmentSweep) GetAbandoned() []string {
 func (x *AttachmentSweep) GetDeleted() []string {
 	if x != nil {
 		return x.Deleted
-	}
-	return nil
-}
-
-type FileUsers struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Sha256        string                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	Boards        []string               `protobuf:"bytes,2,rep,name=boards,proto3" json:"boards,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *FileUsers) Reset() {
-	*x = FileUsers{}
-	mi := &file_fsm_pb_attachments_proto_msgTypes[5]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *FileUsers) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*FileUsers) ProtoMessage() {}
-
-func (x *FileUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attachments_proto_msgTypes[5]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use FileUsers.ProtoReflect.Descriptor instead.
-func (*FileUsers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attachments_proto_rawDescGZIP(), []int{5}
-}
-
-func (x *FileUsers) GetSha256() string {
-	if x != nil {
-		return x.Sha256
-	}
-	return ""
-}
-
-func (x *FileUsers) GetBoards() []string {
-	if x != nil {
-		return x.Boards
 	}
 	return nil
 }
@@ -438,7 +378,7 @@ type Upload struct {
 
 func (x *Upload) Reset() {
 	*x = Upload{}
-	mi := &file_fsm_pb_attachments_proto_msgTypes[6]
+	mi := &file_fsm_pb_attachments_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -450,7 +390,7 @@ func (x *Upload) String() string {
 func (*Upload) ProtoMessage() {}
 
 func (x *Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attachments_proto_msgTypes[6]
+	mi := &file_fsm_pb_attachments_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -463,7 +403,7 @@ func (x *Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upload.ProtoReflect.Descriptor instead.
 func (*Upload) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attachments_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_attachments_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Upload) GetId() string {
@@ -530,17 +470,16 @@ type StoredFile struct {
 	Owner         string                 `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	Upload        string                 `protobuf:"bytes,4,opt,name=upload,proto3" json:"upload,omitempty"` // the id of the upload that brought its bytes
 	Ticket        string                 `protobuf:"bytes,5,opt,name=ticket,proto3" json:"ticket,omitempty"`
-	Boards        []string               `protobuf:"bytes,6,rep,name=boards,proto3" json:"boards,omitempty"`                                  // those that refer to it, sorted
-	AwaitedBy     []string               `protobuf:"bytes,7,rep,name=awaited_by,json=awaitedBy,proto3" json:"awaited_by,omitempty"`           // those for which it was uploaded, and which have not attached it yet
-	TouchedIndex  uint64                 `protobuf:"varint,8,opt,name=touched_index,json=touchedIndex,proto3" json:"touched_index,omitempty"` // the log entry that last uploaded or attached it
-	TMs           int64                  `protobuf:"varint,9,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                            // the time of that entry, or of the sweep that found its last reference gone
+	Boards        []string               `protobuf:"bytes,6,rep,name=boards,proto3" json:"boards,omitempty"`                        // those that refer to it, sorted. A sweep adds forks and restores, and takes boards away
+	AwaitedBy     []string               `protobuf:"bytes,7,rep,name=awaited_by,json=awaitedBy,proto3" json:"awaited_by,omitempty"` // those for which it was uploaded, and which have not attached it yet
+	TMs           int64                  `protobuf:"varint,8,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                  // of its last upload, or of the sweep that found its last reference gone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StoredFile) Reset() {
 	*x = StoredFile{}
-	mi := &file_fsm_pb_attachments_proto_msgTypes[7]
+	mi := &file_fsm_pb_attachments_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +491,7 @@ func (x *StoredFile) String() string {
 func (*StoredFile) ProtoMessage() {}
 
 func (x *StoredFile) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attachments_proto_msgTypes[7]
+	mi := &file_fsm_pb_attachments_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +504,7 @@ func (x *StoredFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFile.ProtoReflect.Descriptor instead.
 func (*StoredFile) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attachments_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_attachments_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StoredFile) GetSha256() string {
@@ -617,13 +556,6 @@ func (x *StoredFile) GetAwaitedBy() []string {
 	return nil
 }
 
-func (x *StoredFile) GetTouchedIndex() uint64 {
-	if x != nil {
-		return x.TouchedIndex
-	}
-	return 0
-}
-
 func (x *StoredFile) GetTMs() int64 {
 	if x != nil {
 		return x.TMs
@@ -643,29 +575,24 @@ const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\x12\x16\n" +
 	"\x06ticket\x18\x04 \x01(\tR\x06ticket\"R\n" +
 	"\x0eAttachmentList\x12@\n" +
-	"\vattachments\x18\x01 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\x91\x01\n" +
+	"\vattachments\x18\x01 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xa9\x01\n" +
 	"\vUploadBegin\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
 	"\x05board\x18\x03 \x01(\tR\x05board\x12\x1c\n" +
 	"\tprincipal\x18\x04 \x01(\tR\tprincipal\x12\x12\n" +
 	"\x04size\x18\x05 \x01(\x04R\x04size\x12\x14\n" +
-	"\x05renew\x18\x06 \x01(\bR\x05renew\"g\n" +
+	"\x05renew\x18\x06 \x01(\bR\x05renew\x12\x16\n" +
+	"\x06sha256\x18\a \x01(\tR\x06sha256\"g\n" +
 	"\tUploadEnd\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x16\n" +
 	"\x06ticket\x18\x03 \x01(\tR\x06ticket\x12\x1a\n" +
-	"\breplaces\x18\x04 \x01(\tR\breplaces\"\xc2\x01\n" +
-	"\x0fAttachmentSweep\x12\x1d\n" +
-	"\n" +
-	"seen_index\x18\x01 \x01(\x04R\tseenIndex\x12#\n" +
-	"\rseen_restores\x18\x02 \x01(\x04R\fseenRestores\x123\n" +
-	"\x05files\x18\x03 \x03(\v2\x1d.raftboard.board.v1.FileUsersR\x05files\x12\x1c\n" +
-	"\tabandoned\x18\x04 \x03(\tR\tabandoned\x12\x18\n" +
-	"\adeleted\x18\x05 \x03(\tR\adeleted\";\n" +
-	"\tFileUsers\x12\x16\n" +
-	"\x06sha256\x18\x01 \x01(\tR\x06sha256\x12\x16\n" +
-	"\x06boards\x18\x02 \x03(\tR\x06boards\"\xbf\x01\n" +
+	"\breplaces\x18\x04 \x01(\tR\breplaces\"_\n" +
+	"\x0fAttachmentSweep\x12\x14\n" +
+	"\x05files\x18\x01 \x03(\tR\x05files\x12\x1c\n" +
+	"\tabandoned\x18\x02 \x03(\tR\tabandoned\x12\x18\n" +
+	"\adeleted\x18\x03 \x03(\tR\adeleted\"\xbf\x01\n" +
 	"\x06Upload\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -674,7 +601,7 @@ const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\x04size\x18\x05 \x01(\x04R\x04size\x12\x11\n" +
 	"\x04t_ms\x18\x06 \x01(\x03R\x03tMs\x12\x1c\n" +
 	"\tdiscarded\x18\a \x01(\bR\tdiscarded\x12\x16\n" +
-	"\x06sha256\x18\b \x01(\tR\x06sha256\"\xed\x01\n" +
+	"\x06sha256\x18\b \x01(\tR\x06sha256\"\xc8\x01\n" +
 	"\n" +
 	"StoredFile\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\tR\x06sha256\x12\x12\n" +
@@ -684,9 +611,8 @@ const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\x06ticket\x18\x05 \x01(\tR\x06ticket\x12\x16\n" +
 	"\x06boards\x18\x06 \x03(\tR\x06boards\x12\x1d\n" +
 	"\n" +
-	"awaited_by\x18\a \x03(\tR\tawaitedBy\x12#\n" +
-	"\rtouched_index\x18\b \x01(\x04R\ftouchedIndex\x12\x11\n" +
-	"\x04t_ms\x18\t \x01(\x03R\x03tMsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"awaited_by\x18\a \x03(\tR\tawaitedBy\x12\x11\n" +
+	"\x04t_ms\x18\b \x01(\x03R\x03tMsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attachments_proto_rawDescOnce sync.Once
@@ -700,25 +626,23 @@ func file_fsm_pb_attachments_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_attachments_proto_rawDescData
 }
 
-var file_fsm_pb_attachments_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_fsm_pb_attachments_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_fsm_pb_attachments_proto_goTypes = []any{
 	(*Attachment)(nil),      // 0: raftboard.board.v1.Attachment
 	(*AttachmentList)(nil),  // 1: raftboard.board.v1.AttachmentList
 	(*UploadBegin)(nil),     // 2: raftboard.board.v1.UploadBegin
 	(*UploadEnd)(nil),       // 3: raftboard.board.v1.UploadEnd
 	(*AttachmentSweep)(nil), // 4: raftboard.board.v1.AttachmentSweep
-	(*FileUsers)(nil),       // 5: raftboard.board.v1.FileUsers
-	(*Upload)(nil),          // 6: raftboard.board.v1.Upload
-	(*StoredFile)(nil),      // 7: raftboard.board.v1.StoredFile
+	(*Upload)(nil),          // 5: raftboard.board.v1.Upload
+	(*StoredFile)(nil),      // 6: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_attachments_proto_depIdxs = []int32{
 	0, // 0: raftboard.board.v1.AttachmentList.attachments:type_name -> raftboard.board.v1.Attachment
-	5, // 1: raftboard.board.v1.AttachmentSweep.files:type_name -> raftboard.board.v1.FileUsers
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attachments_proto_init() }
@@ -732,7 +656,7 @@ func file_fsm_pb_attachments_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attachments_proto_rawDesc), len(file_fsm_pb_attachments_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -31,3 +31,10 @@ func SurfaceNames() map[Surface]string {
 		Surface_SURFACE_TRANSCRIPT: "transcript", Surface_SURFACE_FILE: "files",
 	}
 }
+
+// The limits of attachments on a board that sets none.
+const (
+	DefaultAttachmentBytes      = 5 << 30  // of one file
+	DefaultItemAttachmentBytes  = 20 << 30 // of the files of one version
+	DefaultBoardAttachmentBytes = 1 << 40  // of the different files of a board
+)

@@ -78,6 +78,8 @@ type board struct {
 	countsBytes   int // and the counts of items
 	reviewBytes   int // and the reviews and pointers
 	logs          logIndex
+	references    totals     // to files, by hash
+	store         storeIndex // only the cluster's board has one
 	after         afterIndex
 	neededBy      links
 	onceNeededBy  links // the same for dependents that are done or cancelled

@@ -86,6 +86,7 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 		e.textsField(9, item.Cites)
 		e.textField(10, item.Assignee)
 		e.textsField(11, item.After)
+		e.filesField(12, item.Attachments)
 		e.u64(0)
 	}
 	e.flagField(2, o.SkipExisting)
@@ -127,6 +128,7 @@ func (e *encoder) set(o *boardpb.Set) {
 	e.textsField(9, o.Cites)
 	e.textField(10, o.Summary)
 	e.flagField(11, o.Keep)
+	e.filesField(12, o.Attachments)
 }
 
 func (e *encoder) append(o *boardpb.Append) {
@@ -141,6 +143,7 @@ func (e *encoder) append(o *boardpb.Append) {
 	e.textField(8, o.Summary)
 	e.flagField(9, o.Unique)
 	e.flagField(10, o.Keep)
+	e.filesField(11, o.Attachments)
 }
 
 func (e *encoder) claim(o *boardpb.Claim) {
@@ -210,6 +213,7 @@ func (e *encoder) complete(o *boardpb.Complete) {
 		e.claimNext(o.Next)
 		e.u64(0)
 	}
+	e.filesField(7, o.Attachments)
 }
 
 func (e *encoder) claimNext(o *boardpb.ClaimNext) {
@@ -270,6 +274,13 @@ func (e *encoder) textsField(n uint64, v []string) {
 	if len(v) > 0 {
 		e.u64(n)
 		e.strs(v)
+	}
+}
+
+func (e *encoder) filesField(n uint64, v []*boardpb.Attachment) {
+	e.numberField(n, uint64(len(v)))
+	for _, a := range v {
+		e.message(a, nil)
 	}
 }
 

@@ -26,7 +26,7 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 		if spared := x.EntryAt(key, l.PostedVersion); spared != nil {
 			copyEntry(&e, spared)
 		}
-	} else if p.cites || x.HasTriggers() {
+	} else if p.lists&listsCites != 0 || x.HasTriggers() {
 		p.readEntry(&e)
 	}
 	if e.Triggered && len(e.Cites) > 0 {

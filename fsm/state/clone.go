@@ -40,7 +40,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.EarlierAttempts, to.Cancelled, to.Assignee, to.After = l.EarlierAttempts, l.Cancelled, l.Assignee, l.After
 	to.Awaiting, to.Unmatched, to.NeedsPos, to.TimeLimitMs = l.Awaiting, l.Unmatched, l.NeedsPos, l.TimeLimitMs
 	to.Retried, to.Poster, to.LockFor = l.Retried, l.Poster, l.LockFor
-	to.LostNeed, to.ExpectedBy, to.ReplacedListBytes = l.LostNeed, l.ExpectedBy, l.ReplacedListBytes
+	to.LostNeed, to.ExpectedBy, to.ReplacedListBytes, to.HasAttachments = l.LostNeed, l.ExpectedBy, l.ReplacedListBytes, l.HasAttachments
 	return to
 }
 
@@ -49,7 +49,7 @@ func copyEntry(to, e *boardpb.Entry) *boardpb.Entry {
 		Key: e.Key, Version: e.Version, Value: e.Value, Deleted: e.Deleted, Author: e.Author, ActingFor: e.ActingFor, Loop: e.Loop,
 		TMs: e.TMs, WallMs: e.WallMs, Rev: e.Rev, Source: e.Source, Generation: e.Generation, Late: e.Late, ForClaim: e.ForClaim,
 		Cites: e.Cites, Summary: e.Summary, First: e.First, Execution: e.Execution, Appended: e.Appended, Keep: e.Keep,
-		Triggered: e.Triggered, Depth: e.Depth, Chain: e.Chain,
+		Triggered: e.Triggered, Depth: e.Depth, Chain: e.Chain, Attachments: e.Attachments,
 	}
 	return to
 }
@@ -60,6 +60,7 @@ func cloneCluster(c *boardpb.ClusterRecord) *boardpb.ClusterRecord {
 		TMs: c.TMs, WallMs: c.WallMs, GraceUntilMs: c.GraceUntilMs, GraceMs: c.GraceMs, Level: c.Level,
 		LeaderTerm: c.LeaderTerm, LeaderId: c.LeaderId, Leaderships: c.Leaderships, Nodes: c.Nodes,
 		Restores: c.Restores, Credentials: c.Credentials, MemoryBudgetBytes: c.MemoryBudgetBytes, MemoryFloorBytes: c.MemoryFloorBytes,
+		AttachmentGraceMs: c.AttachmentGraceMs,
 	}
 }
 

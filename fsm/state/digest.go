@@ -146,6 +146,13 @@ func (e *encoder) writeEntry(board string, v *boardpb.Entry) {
 	}
 	e.added(22, uint64(v.Depth))
 	e.textField(23, v.Chain)
+	e.added(24, uint64(len(v.Attachments)))
+	for _, a := range v.Attachments {
+		e.str(a.Name)
+		e.u64(a.Size)
+		e.str(a.Sha256)
+		e.str(a.Ticket) // only a forged import has one, and is refused for it
+	}
 }
 
 func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
@@ -271,6 +278,7 @@ func (e *encoder) writeSteering(v *boardpb.Lease) {
 		e.u64s(v.ExpectedBy)
 	}
 	e.added(50, v.ReplacedListBytes)
+	e.flagField(51, v.HasAttachments)
 }
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {

@@ -43,5 +43,6 @@
 //	load.go, export.go, restore.go, sound.go        snapshots, a board alone, bringing it back
 //	sharing.go, upload.go, restoretime.go           what loaded records share; the parts and the times of a restore
 //	memory.go, reserve.go                           the memory budget, and what may go beyond it
+//	attachments.go, storedfile.go                   a board's references to files, the cluster's records of them
 //	recount.go, bulk.go, byrev.go                   deriving the counts and orders of a whole board
 package state

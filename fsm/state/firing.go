@@ -26,7 +26,7 @@ func firingMemory(f *boardpb.Firing) int {
 	if f == nil {
 		return 0
 	}
-	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason)+len(f.Source))))
+	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason)+len(f.Source)+AttachmentsBytes(f.Attachments))))
 }
 
 func (b *board) countFirings() {
@@ -42,6 +42,7 @@ func (x *Txn) commitFirings(at uint64) {
 		old, _ := firingTable.on(x.b).get(ch.key)
 		x.b.firingBytes += firingMemory(ch.v) - firingMemory(old)
 	}
+	referStaged(x, firingTable, (*boardpb.Firing).GetAttachments)
 	commitPlain(x, at, firingTable, (*encoder).firing)
 }
 
@@ -52,7 +53,7 @@ func (f *forking) firings() {
 func isSoundFiring(f *boardpb.Firing, head uint64) bool {
 	ref, why := ParseRef(f.Ref)
 	return why == "" && ref.String() == f.Ref && f.Rev <= head && (len(f.Value) == 0 || json.Valid(f.Value)) && len(f.Triggers) > 0 &&
-		!slices.ContainsFunc(f.Triggers, func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) })
+		areSoundFiles(f.Attachments) && !slices.ContainsFunc(f.Triggers, func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) })
 }
 
 // PutFiring stages a firing, or removes one that no trigger owes an item any more.
@@ -105,7 +106,7 @@ func (s *State) OwingBoards() []string { return slices.Sorted(maps.Keys(s.owing)
 func OwedItemBytes(f *boardpb.Firing, t *boardpb.Trigger) uint64 {
 	const fieldNames = 160
 	texts := 3*len(f.Ref) + len(f.Key) + len(f.Author) + 2*len(t.Name) + len(t.Author) + len(t.Post) + triggeredNameBytes
-	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason) + len(f.Source))
+	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason) + len(f.Source) + AttachmentsBytes(f.Attachments))
 }
 
 // HasRoomForOwedItem tells cheaply whether the item of a board's oldest firing fits now.

@@ -43,6 +43,11 @@ func (e *encoder) followUp(board string, f *boardpb.FollowUp) Sum {
 	return e.sum()
 }
 
+func (x *Txn) commitFollowUps(at uint64) {
+	referStaged(x, followUpTable, editedFiles)
+	commitPlain(x, at, followUpTable, (*encoder).followUp)
+}
+
 // Budget is the work that the current log entry may still do.
 func (s *State) Budget() *budget.Entry { return &s.budget }
 
@@ -239,6 +244,7 @@ func (s *soundness) followUps() {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
 		valid := f.Kind > steeringLeft && f.Kind <= lostLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		s.must(CheckAttachments(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})
 	s.must(steeredTable.on(s.b).len() <= maxSteered, "it has too many counts of steering commands")

@@ -68,7 +68,7 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel4Field lists those that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
-	return isAddedField(d, firstLevel4Field) || d.Name() == "under_item" || d.Name() == "with_report" // their numbers are below those of the operations
+	return isAddedField(d, firstLevel4Field) || d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // their numbers are below those of the operations
 }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
@@ -126,6 +126,13 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"RetryItems":     3,
 	"Post":           12,
 	"Message":        16,
+	"Set":            12,
+	"Append":         11,
+	"Item":           12,
+	"Complete":       7,
+	"EditItems":      9,
+	"ClusterSet":     3,
+	"ClusterRecord":  14,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

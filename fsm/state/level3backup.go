@@ -9,7 +9,7 @@ import (
 // stripLevel4 returns r if it has nothing of level 4, nil if it has nothing else, and otherwise a copy without
 // the fields that firstLevel4Field lists. It never changes r, whose contents belong to the live state.
 func (b *olderBackup) stripLevel4(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
-	if r.GetSteered() != nil || r.GetTrigger() != nil || r.GetFiring() != nil || isAttemptPosition(r) ||
+	if r.GetSteered() != nil || r.GetTrigger() != nil || r.GetFiring() != nil || isAttemptPosition(r) || r.GetUpload() != nil || r.GetStoredFile() != nil ||
 		r.GetAttemptLog() != nil || r.GetItemCounts() != nil || r.GetFailureStreak() != nil || r.GetItemReview() != nil || r.GetPointer() != nil {
 		return nil
 	}

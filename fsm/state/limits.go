@@ -184,3 +184,12 @@ const (
 
 // MaxMarkedAttempts is how many attempts one command marks messages for.
 const MaxMarkedAttempts = 200
+
+// The limits of attachments.
+const (
+	MaxAttachmentBytes = 1 << 50 // the most that a board may allow a file, a version or itself
+
+	DefaultAttachmentGraceMs = 30 * 86_400_000
+	MinAttachmentGraceMs     = 1000
+	MaxAttachmentGraceMs     = 3660 * 86_400_000
+)

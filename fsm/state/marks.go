@@ -115,7 +115,12 @@ func (b *board) followCites(old, k *Key) {
 }
 
 func (b *board) citePacked(e *packed, on bool) {
-	if e.cites {
+	if on {
+		b.refer(e.attachments(), +1)
+	} else {
+		b.refer(e.attachments(), -1)
+	}
+	if e.lists&listsCites != 0 {
 		b.cite(e.entry(), on)
 	} else {
 		b.meter.spend(1)

@@ -93,7 +93,7 @@ func (b *board) priced() uint64 {
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + b.surplus + recordMemory*records +
 		b.reviewBytes + b.bookkeepingMemory()
 	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
-		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + uploadMemory(b.newestPart())
+		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + uploadMemory(b.newestPart()) + b.storeMemory()
 }
 
 // bookkeepingMemory is the price of the records that the budget never refuses. They have limits of their own.
@@ -166,7 +166,7 @@ func EmptyBoardMemory(settings *boardpb.BoardSettings) uint64 {
 
 // MemoryBeside is what the cluster counts without one board, and without the parts of a restore.
 func (s *State) MemoryBeside(name string) uint64 {
-	return s.memory - s.BoardMemory(name) - s.BoardMemory(ClusterBoard)
+	return s.memory - s.BoardMemory(name) - s.BoardMemory(ClusterBoard) + s.boards[ClusterBoard].storeMemory()
 }
 
 // MemoryCeiling is the budget with its reserve.

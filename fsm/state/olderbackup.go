@@ -80,6 +80,9 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if r.GetFollowUp() != nil {
 		return nil, fmt.Errorf("board %s is in the middle of a change of many items", r.Board)
 	}
+	if e := cmp.Or(r.GetEntry(), r.GetSpared()); len(e.GetAttachments()) > 0 {
+		return nil, fmt.Errorf("board %s uses attachments (%s has files)", r.Board, e.Key)
+	}
 	if isOfJob(r) { // no restore continues one
 		return nil, nil
 	}

@@ -18,8 +18,14 @@ type packed struct {
 	Version uint64 // of an entry; a lease has its status here, and foldedFlag
 	size    uint32 // of the bytes; 0: this is the header of a large
 
-	Deleted, Appended, First, cites bool
+	Deleted, Appended, First bool
+	lists                    uint8 // which lists of an entry are not empty; a fifth bool would make every record larger
 }
+
+const (
+	listsCites = 1 << iota
+	listsFiles
+)
 
 const packedHeader = unsafe.Sizeof(packed{})
 
@@ -94,7 +100,7 @@ func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Versi
 // packEntry and packLease keep the strings, lists and value of a large record, and nothing of another.
 func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
 	header := packed{sum: e.entry(board, v), Rev: v.Rev, Version: v.Version,
-		Deleted: v.Deleted, Appended: v.Appended, First: v.First, cites: len(v.Cites) > 0}
+		Deleted: v.Deleted, Appended: v.Appended, First: v.First, lists: uint8(listsCites*min(len(v.Cites), 1) | listsFiles*min(len(v.Attachments), 1))}
 	if len(e.written()) > largeEntryBytes {
 		return &(&large{packed: header, entry: copyEntry(new(boardpb.Entry), v)}).packed
 	}

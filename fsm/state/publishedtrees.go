@@ -18,6 +18,8 @@ type publishedTrees struct {
 	statuses    publishedStatuses
 	current     *btree.Map[uint64, *orderBlock]
 	authors     *btree.Map[string, uint32]
+	references  *btree.Map[string, uint64]
+	storedBytes *btree.Map[string, uint64]
 }
 
 func treesOf(b *Board) *publishedTrees { return b.trees.(*publishedTrees) }

@@ -125,11 +125,12 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
-		l.LostNeed, l.ExpectedBy = 0, nil
+		l.LostNeed, l.ExpectedBy, l.HasAttachments = 0, nil, false
 		x.noteLost(old)
 		x.endRunsOf(old)
 	case !old.GetPosted() && x.AtLevel(Level2):
 		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
+		l.HasAttachments = x.HasAttachments() && x.Key(l.Key).Live() && x.Key(l.Key).newest().lists&listsFiles != 0
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
 			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // that was the item deleted before this one
 		}

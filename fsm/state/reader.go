@@ -125,6 +125,11 @@ func (r *reader) entry(e *boardpb.Entry) {
 	if r.has(23) {
 		e.Chain = r.str()
 	}
+	if e.Attachments = nil; r.has(24) {
+		for n := r.count(); n > 0 && !r.failed; n-- {
+			e.Attachments = append(e.Attachments, &boardpb.Attachment{Name: r.str(), Size: r.u64(), Sha256: r.str(), Ticket: r.str()})
+		}
+	}
 }
 
 func (r *reader) lease(l *boardpb.Lease) {
@@ -194,7 +199,7 @@ func (r *reader) steering(l *boardpb.Lease) {
 	if l.LostNeed, l.ExpectedBy = uint32(r.added(48)), nil; r.has(49) {
 		l.ExpectedBy = r.u64s()
 	}
-	l.ReplacedListBytes = r.added(50)
+	l.ReplacedListBytes, l.HasAttachments = r.added(50), r.added(51) != 0
 }
 
 func (r *reader) kept(k *boardpb.Kept) {

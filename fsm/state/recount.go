@@ -19,6 +19,8 @@ func (b *board) recount() {
 	b.indexTriggers()
 	b.countFirings()
 	b.indexLogs()
+	b.recountReferences()
+	b.recountStore()
 	b.countsBytes = tableMemory(b, countsTable, countsMemory)
 	b.reviewBytes = tableMemory(b, reviewTable, reviewMemory) + tableMemory(b, pointerTable, pointerMemory)
 	b.expiring, b.statuses = nil, statusIndex{}

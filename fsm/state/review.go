@@ -33,7 +33,7 @@ func reviewMemory(v *boardpb.ItemReview) int {
 	}
 	bytes := len(v.Key)
 	if o := v.Offer; o != nil {
-		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey)
+		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey) + AttachmentsBytes(o.Attachments)
 		for _, ref := range o.Cites {
 			bytes += partBytes + len(ref)
 		}
@@ -61,6 +61,7 @@ func (x *Txn) ReviewGrowth() int {
 
 func (x *Txn) commitReviews(at uint64) {
 	x.b.reviewBytes += stagedMemory(x, reviewTable, reviewMemory)
+	referStaged(x, reviewTable, offeredFiles)
 	commitPlain(x, at, reviewTable, (*encoder).itemReview)
 }
 
@@ -171,7 +172,7 @@ func (s *soundness) reviews() {
 	reviewTable.on(s.b).scan(func(key string, r *Record[*boardpb.ItemReview]) bool {
 		v, l := r.newest(), s.b.lease(key)
 		sound := l != nil && v.Generation <= l.Generation && len(listedNotes(v, l, l.Generation)) == len(v.Notes) &&
-			len(v.Offer.GetResult()) <= MaxValueBytes && len(v.Offer.GetCites()) <= MaxCites &&
+			len(v.Offer.GetResult()) <= MaxValueBytes && len(v.Offer.GetCites()) <= MaxCites && areSoundFiles(offeredFiles(v)) &&
 			(v.Offer.GetResultsKey() == "" || CheckKey(v.Offer.ResultsKey) == "")
 		for i, n := range v.Notes {
 			sound = sound && (i == 0 || n.Generation < v.Notes[i-1].Generation) &&

@@ -18,6 +18,11 @@ type sameIndex struct {
 // SameItem returns the newest current item of an append key with that value, or nil. What was
 // invalidated does not count.
 func (x *Txn) SameItem(key string, value []byte) *boardpb.Entry {
+	return x.SameItemWith(key, value, nil)
+}
+
+// SameItemWith is SameItem for an item with these files.
+func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment) *boardpb.Entry {
 	b := x.b
 	current := currentOf(b.space(key), x.Key(key))
 	if len(current) == 0 {
@@ -28,20 +33,28 @@ func (x *Txn) SameItem(key string, value []byte) *boardpb.Entry {
 	oldest := current[0].Version
 	is := func(p *packed) bool {
 		e := p.entry()
-		return bytes.Equal(e.Value, value) && x.Invalidation(EntryRef(e)) == nil
+		return bytes.Equal(e.Value, value) && SameAttachments(e.Attachments, files) && x.Invalidation(EntryRef(e)) == nil
 	}
 	for i := len(current) - 1; i >= 0 && current[i].Version > s.upto; i-- { // of this very transaction
 		if is(current[i]) {
 			return current[i].entry()
 		}
 	}
-	found := s.versions[maphash.Bytes(b.seed, value)]
+	found := s.versions[b.hashOfItem(value, files)]
 	for i := len(found) - 1; i >= 0 && found[i] >= oldest; i-- {
 		if e := current[FindVersion(current, found[i])]; is(e) {
 			return e.entry()
 		}
 	}
 	return nil
+}
+
+func (b *board) hashOfItem(value []byte, files []*boardpb.Attachment) uint64 {
+	hash := maphash.Bytes(b.seed, value)
+	for _, a := range files {
+		hash += maphash.String(b.seed, a.Sha256+a.Name)
+	}
+	return hash
 }
 
 // sameOf brings the index of a key up to what is committed. One that mostly knows versions
@@ -63,7 +76,7 @@ func (b *board) sameOf(key string, k *Key) *sameIndex {
 	var e boardpb.Entry
 	for _, p := range versions[first:] {
 		p.readEntry(&e)
-		h := maphash.Bytes(b.seed, e.Value)
+		h := b.hashOfItem(e.Value, e.Attachments)
 		s.versions[h] = append(s.versions[h], e.Version)
 		s.upto = e.Version
 		s.size++

@@ -206,7 +206,7 @@ func EntryBytes(e *boardpb.Entry) uint64 {
 	if e.Deleted {
 		return 0
 	}
-	return uint64(entryOverhead + len(e.Key) + len(e.Value) + len(e.Source) + len(e.Summary) + len(e.Author) + textBytes(e.Cites))
+	return uint64(entryOverhead + len(e.Key) + len(e.Value) + len(e.Source) + len(e.Summary) + len(e.Author) + textBytes(e.Cites) + AttachmentsBytes(e.Attachments))
 }
 
 func textBytes(texts []string) (n int) {

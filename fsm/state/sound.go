@@ -49,6 +49,7 @@ func (b *board) sound() error {
 	s.counts()
 	s.reviews()
 	s.files()
+	s.must(uploadTable.on(b).len()+storedFileTable.on(b).len() == 0, "it has records of the store of attachments, which belong to a cluster")
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
 		rev, sub := uint64(0), uint32(0)
 		for o := log.first; o < log.next; o++ {
@@ -108,6 +109,7 @@ func (s *soundness) key(key string, k *Key) bool {
 		s.must(e.Key == key && e.Version > version && e.Version < most && e.Rev > 0 && e.Rev >= rev &&
 			e.Rev <= s.b.head.rev && within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "the versions of %q do not rise", key)
 		s.must(e.Deleted == (len(e.Value) == 0) && (i == 0 || !e.First), "a version of %q is incomplete", key)
+		s.must(areSoundFiles(e.Attachments) && (!e.Deleted || len(e.Attachments) == 0), "the files of %q are not valid", key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", key)
 		version, rev = e.Version, e.Rev
 		s.bytes += EntryBytes(e)
@@ -141,6 +143,12 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		l.QueuePos < s.b.head.nextQueuePos && !s.places[l.QueuePos], "%q has no place of its own in the queue", key)
 	s.must(!s.places[l.PostedPos], "%q has no place of its own in the queue", key)
 	s.places[l.QueuePos], s.places[l.PostedPos] = l.QueuePos > 0, l.PostedPos > 0
+	input, _ := sparedTable.on(s.b).get(sparedKey(key, l.PostedVersion))
+	files := input.GetAttachments()
+	if k := s.b.key(key); k.Retains(l.PostedVersion) {
+		files = k.version(l.PostedVersion).attachments()
+	}
+	s.must(l.HasAttachments == (len(files) > 0), "%q and its input disagree on whether it has files", key)
 	s.bytes += listBytes(l)
 	return s.err == nil
 }

@@ -179,6 +179,7 @@ func (x *Txn) commitSpared(at uint64) {
 			dropped = append(dropped, old)
 		}
 	}
+	referStaged(x, sparedTable, (*boardpb.Entry).GetAttachments)
 	commitPlain(x, at, sparedTable, (*encoder).spared)
 	for _, e := range dropped {
 		x.b.followSpared(e, false)
@@ -280,6 +281,7 @@ func (s *soundness) spared() {
 		e := r.newest()
 		k, _ := entryTable.on(s.b).get(e.Key)
 		s.bytes += EntryBytes(e)
+		s.must(areSoundFiles(e.Attachments), "the files of %q are not valid", e.Key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", e.Key)
 		return s.must(k != nil && e.Version > 0 && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev && !e.Deleted && len(e.Value) > 0 &&
 			within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "a spared version of %q does not go before its history", e.Key)

@@ -35,7 +35,7 @@ var tables, tableByArm = listTables(
 	plain(sparedTable, "spared", keyOfSpared, (*encoder).spared, descriptor{commit: (*Txn).commitSpared, fork: (*forking).spared}),
 	plain(removedTable, "removed", func(*boardpb.Removed) string { return removedKey }, (*encoder).removed, descriptor{fork: (*forking).removed}),
 	plain(ruleTable, "queue_rule", nil, (*encoder).rule, descriptor{commit: (*Txn).commitRules, load: loadRule, fork: (*forking).rules}),
-	plain(followUpTable, "follow_up", idOfFollowUp, (*encoder).followUp, descriptor{}), // a fork counts its items anew
+	plain(followUpTable, "follow_up", idOfFollowUp, (*encoder).followUp, descriptor{commit: (*Txn).commitFollowUps}), // a fork counts its items anew
 	plain(steeredTable, "steered", (*boardpb.Steered).GetId, (*encoder).steered, descriptor{}),
 	plain(triggerTable, "trigger", (*boardpb.Trigger).GetName, (*encoder).trigger, descriptor{commit: (*Txn).commitTriggers, fork: (*forking).triggers}),
 	plain(firingTable, "firing", keyOfFiring, (*encoder).firing, descriptor{commit: (*Txn).commitFirings, fork: (*forking).firings}),
@@ -44,4 +44,6 @@ var tables, tableByArm = listTables(
 	plain(streakTable, "failure_streak", (*boardpb.FailureStreak).GetWorker, (*encoder).failureStreak, descriptor{}),
 	plain(reviewTable, "item_review", (*boardpb.ItemReview).GetKey, (*encoder).itemReview, descriptor{commit: (*Txn).commitReviews, fork: (*forking).reviews}),
 	plain(pointerTable, "pointer", (*boardpb.Pointer).GetName, (*encoder).pointer, descriptor{commit: (*Txn).commitPointers, fork: (*forking).pointers}),
+	plain(uploadTable, "upload", (*boardpb.Upload).GetId, (*encoder).upload, descriptor{commit: (*Txn).commitUploads}),
+	plain(storedFileTable, "stored_file", (*boardpb.StoredFile).GetSha256, (*encoder).storedFile, descriptor{commit: (*Txn).commitStoredFiles}),
 )

@@ -39,6 +39,9 @@ type Txn struct {
 	steering bool // see Steer
 	settling bool // it advances follow-ups
 
+	attaches      bool   // it has written a version with files
+	attachedBytes uint64 // of those that did not count for the board before
+
 	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
 	oldFrom       replaced                   // up to where history was given up for room
 	cited         []string                   // refs that this Txn cites
@@ -139,6 +142,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
 	x.changed, x.relinked, x.matched = 0, 0, 0
+	x.attaches, x.attachedBytes = false, 0
 	x.discardRules()
 	x.discardGroups()
 	x.newLinks.reset()
@@ -237,6 +241,9 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	stored := x.s.enc.packEntry(x.b.name, e)
 	if l := stored.large(); l != nil {
 		l.entry.Value = bytes.Clone(e.Value) // it is a part of the log entry
+	}
+	if len(e.Attachments) > 0 {
+		x.noteAttached(e.Attachments)
 	}
 	next.add(stored)
 	x.head.liveBytes += EntryBytes(e)

@@ -88,6 +88,7 @@ func (b *board) publish(at uint64) *published {
 		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
 		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), followers: b.followers.publish(),
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
+		references: b.references.publish(), storedBytes: b.store.bytes.publish(),
 	})
 }
 

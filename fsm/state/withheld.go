@@ -9,7 +9,7 @@ import (
 )
 
 // The input of a triggered item holds a copy of what its cause says. Whoever may read the item but not the cause
-// gets the input without that copy.
+// gets the input without that copy, and without its files.
 
 // KeyScope is the keys that a credential reaches. Nil is the whole board, with its messages and files.
 type KeyScope struct{ patterns []Pattern }
@@ -61,7 +61,7 @@ func (s *KeyScope) Value(e *boardpb.Entry) []byte {
 func (s *KeyScope) Shown(e *boardpb.Entry) *boardpb.Entry {
 	if s.withholds(e) {
 		e = copyEntry(new(boardpb.Entry), e)
-		e.Value = WithheldInput(e.Value)
+		e.Value, e.Attachments = WithheldInput(e.Value), nil
 	}
 	return e
 }
@@ -102,8 +102,19 @@ func (b *Board) For(a *boardpb.Actor) *Board {
 // Scope is that of the actor that For was given.
 func (b *Board) Scope() *KeyScope { return b.reader }
 
+// AttachmentsAt returns the files of a version, or tells that it has some which the reader's scope does not reach.
+func (b *Board) AttachmentsAt(key string, version uint64) (files []*boardpb.Attachment, withheld bool) {
+	whole := *b
+	whole.reader = nil
+	e := whole.EntryAt(key, version)
+	if !b.reader.Reaches(key) || b.reader.withholds(e) {
+		return nil, len(e.GetAttachments()) > 0
+	}
+	return e.GetAttachments(), false
+}
+
 func (b *Board) withhold(p *packed) *packed {
-	if b.reader == nil || !p.cites {
+	if b.reader == nil || p.lists&listsCites == 0 {
 		return p
 	}
 	if e := p.entry(); b.reader.withholds(e) {

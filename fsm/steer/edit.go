@@ -50,6 +50,7 @@ func (e editor) fields() (names []string) {
 	add("after", e.op.After != nil)
 	add("assignee", e.op.Assignee != nil)
 	add("value", e.op.Value != nil)
+	add("attachments", e.op.Attachments != nil)
 	return names
 }
 
@@ -71,9 +72,13 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 		}
 	}
 	next := x.CloneLease(x.Lease(l.Key))
-	if op.Value != nil {
-		if next, r = board.ReplaceInput(x, next, op.Value); r != nil {
+	if op.Value != nil || op.Attachments != nil {
+		if next, r = board.EditInput(x, next, op.Value, op.Attachments); r != nil {
 			return true, r
+		}
+		if op.Value == nil || next.HasAttachments { // what the new input has copied is work too
+			input := x.Entry(l.Key)
+			e.changes += (len(input.Value) - len(op.Value) + state.AttachmentsBytes(input.Attachments)) * state.SteerPerStep / state.SteerStepBytes
 		}
 	}
 	if op.Priority != nil {

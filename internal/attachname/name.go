@@ -12,6 +12,8 @@ const (
 	MaxFiles = 1000
 	// NeedsDir is where a job finds the files of its prerequisites, beside its own.
 	NeedsDir = "needs"
+	// HashDigits is the length of a SHA-256 in hex.
+	HashDigits = 64
 
 	maxBytes, maxSegmentBytes = 512, 255
 )
@@ -67,4 +69,9 @@ func CheckAll(names []string) error {
 		}
 	}
 	return nil
+}
+
+// IsHex tells whether a text is so many hex digits in lower case. Hashes and ids become paths in a store.
+func IsHex(text string, digits int) bool {
+	return len(text) == digits && strings.Trim(text, "0123456789abcdef") == ""
 }

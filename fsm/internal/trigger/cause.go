@@ -75,9 +75,9 @@ func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *b
 // ofVersion has no value if the board has given that version up.
 func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 	e := x.EntryAt(ref.Key, ref.Number)
-	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue(), Source: e.GetSource()}
+	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue(), Source: e.GetSource(), Attachments: e.GetAttachments()}
 	if e.GetTriggered() { // a reader of this version need not be one of its cause
-		f.Value = state.WithheldInput(e.Value)
+		f.Value, f.Attachments = state.WithheldInput(e.Value), nil
 	}
 	return f
 }
@@ -92,7 +92,7 @@ func ofEnding(x *state.Txn, key string, generation uint64, worker string) *board
 		f = ofVersion(x, state.Ref{Kind: state.RefKey, Key: key, Number: state.PostedVersion(l, x.Key(key))})
 	}
 	if l.GetResultRef() == "" && l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE {
-		f.Value = []byte("null") // nobody may take the input for a result
+		f.Value, f.Attachments = []byte("null"), nil // nobody may take the input for a result
 	}
 	f.Key, f.Author, f.Reason, f.Depth, f.Chain = key, cmp.Or(worker, f.Author), l.GetReason(), origin.Depth, origin.Chain
 	return f

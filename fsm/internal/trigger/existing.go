@@ -71,7 +71,7 @@ func (c *catchUp) writes() {
 			if e := items.At(i); e.Triggered {
 				c.visit(key, e.Version, nil)
 			} else {
-				c.visit(key, e.Version, &boardpb.Firing{Ref: state.EntryRef(e), Key: key, Author: e.Author, Value: e.Value, Source: e.Source})
+				c.visit(key, e.Version, &boardpb.Firing{Ref: state.EntryRef(e), Key: key, Author: e.Author, Value: e.Value, Source: e.Source, Attachments: e.Attachments})
 			}
 		}
 		return !c.stopped

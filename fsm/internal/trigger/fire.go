@@ -91,7 +91,7 @@ func Record(x *state.Txn) {
 }
 
 func store(x *state.Txn, f *boardpb.Firing) {
-	x.Budget().Spend(budget.Change + budget.Read*len(f.Triggers) + len(f.Value)/bytesPerUnit)
+	x.Budget().Spend(budget.Change + budget.Read*len(f.Triggers) + (len(f.Value)+state.AttachmentsBytes(f.Attachments))/bytesPerUnit)
 	x.PutFiring(f)
 }
 

@@ -37,9 +37,9 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	}
 	ref := strings.TrimPrefix(f.Ref, "kv:")
 	e := &boardpb.Entry{Key: p.nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, ref), Cites: []string{f.Ref},
-		Triggered: true, Depth: f.Depth + 1, Chain: extend(f.Chain, t.Name)}
+		Triggered: true, Depth: f.Depth + 1, Chain: extend(f.Chain, t.Name), Attachments: f.Attachments}
 	e.Value = input(f, t, ref, inputLimit(x.Settings(), space))
-	x.Budget().Spend(3*budget.Change + len(e.Value)/bytesPerUnit)
+	x.Budget().Spend(3*budget.Change + (len(e.Value)+state.AttachmentsBytes(e.Attachments))/bytesPerUnit)
 	x.Cite(e.Cites)
 	if p.full = !p.makeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes); p.full {
 		return false

@@ -49,9 +49,13 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
+			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(),
+		}
+		if len(row.InputAttachments) > 0 {
+			row.InputRef = versionRef(l.Key, item.Input.Version)
 		}
 		if item.Result != nil && item.Result.Key != l.Key && mayReadKey(b, actor, item.Result.Key) != nil {
-			row.Result, row.ResultWithheld, row.ResultGone = nil, true, true // older clients know only the second mark
+			row.Result, row.Attachments, row.ResultWithheld, row.ResultGone = nil, nil, true, true // older clients know only the second mark
 		}
 		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs

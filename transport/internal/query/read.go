@@ -139,6 +139,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return dump(b, q.Dump, answer)
 	case *wirepb.ReadRequest_Leases:
 		return leases(b, actor, q.Leases, answer)
+	case *wirepb.ReadRequest_Attachments:
+		return readAttachments(b, q.Attachments, answer)
 	case *wirepb.ReadRequest_Review:
 		return readReview(b, actor, q.Review, answer)
 	case *wirepb.ReadRequest_Logs:
@@ -275,7 +277,7 @@ func stats(b *state.Board, q *wirepb.StatsQuery) *wirepb.StatsAnswer {
 	}
 	return &wirepb.StatsAnswer{Counters: n.Counters, Namespaces: n.Namespaces, Keys: n.Keys, LoopsActive: n.LoopsActive,
 		LiveBytes: n.LiveBytes, OldestRev: n.OldestRev, PersistentConflicts: n.PersistentConflicts, Advice: n.Advice, Spaces: spaces,
-		ReadPairs: n.ReadPairs, RoomUses: roomUses(b, q), MemoryBytes: b.Memory(), AdviceWordings: n.AdviceWordings}
+		ReadPairs: n.ReadPairs, RoomUses: roomUses(b, q), MemoryBytes: b.Memory(), AdviceWordings: n.AdviceWordings, AttachmentBytes: b.StoredBytes()}
 }
 
 func loopStatus(b *state.Board, q *wirepb.LoopQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -413,7 +415,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	}
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump, *wirepb.ReadRequest_View,
-		*wirepb.ReadRequest_Content, *wirepb.ReadRequest_Diff:
+		*wirepb.ReadRequest_Content, *wirepb.ReadRequest_Diff, *wirepb.ReadRequest_Attachments:
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Search:
 		if q := request.GetSearch(); q.GetStatus() != "" || q.GetFailure() != "" {

@@ -125,24 +125,33 @@ func CheckFromClient(c *boardpb.Command) *boardpb.Result {
 	if c.GetHooked() != nil {
 		return refusal.BadField("command.hooked", "the command says what hooks made of it; only the server does", "leave hooked unset")
 	}
-	if c.GetReceipts() != nil {
+	if fromAnyNode(c) {
 		return ofTheNodes()
 	}
 	return checkFromOutside(c, limits.MaxRequestBytes)
+}
+
+// fromAnyNode tells the commands that a follower sends in its own name.
+func fromAnyNode(c *boardpb.Command) bool {
+	switch c.GetOp().(type) {
+	case *boardpb.Command_Receipts, *boardpb.Command_UploadBegin, *boardpb.Command_UploadEnd, *boardpb.Command_AttachmentSweep:
+		return true
+	}
+	return false
 }
 
 const maxAddedBytes = 2048 // by the first node: an actor of two names and some roles, and what hooks said
 
 // CheckForwarded refuses what no node sends: a command without the actor that the first
 // node resolved, or with one that no credential can give, or larger than one that a client
-// may send and what a node adds. Receipts alone are a node's own.
+// may send and what a node adds.
 func CheckForwarded(c *boardpb.Command) *boardpb.Result {
 	if r := checkFromOutside(c, limits.MaxRequestBytes+maxAddedBytes); r != nil {
 		return r
 	}
 	actor := c.GetActor()
-	if c.GetReceipts() != nil && actor.GetPrincipal() == board.SystemActor().Principal && actor.ActingFor == "" {
-		return nil // what another node showed its readers
+	if fromAnyNode(c) && actor.GetPrincipal() == board.SystemActor().Principal && actor.ActingFor == "" {
+		return nil
 	}
 	if why := state.CheckName(actor.GetPrincipal()); why != "" && actor.GetPrincipal() != auth.NodeOperator {
 		return refusal.BadField("command.actor", "the forwarded command's principal "+why, "")

@@ -1,0 +1,134 @@
+package board
+
+import (
+	"cmp"
+	"crypto/subtle"
+	"fmt"
+	"slices"
+
+	"raftboard/fsm/internal/stored"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// The cases of refusals about files, in Result.Field. A limit goes by the name of its setting.
+const (
+	fieldTicket     = "ticket"
+	fieldWithheld   = "withheld"
+	fieldFileBytes  = "max_attachment_bytes"
+	fieldItemBytes  = "max_item_attachment_bytes"
+	fieldBoardBytes = "max_board_attachment_bytes"
+)
+
+func attaches[O interface{ GetAttachments() []*boardpb.Attachment }](o O) bool {
+	return len(o.GetAttachments()) > 0
+}
+
+func checkAttachments(files []*boardpb.Attachment) *boardpb.Result {
+	if why := state.CheckAttachments(files); why != "" {
+		return bad("attachments", "%s", why)
+	}
+	return nil
+}
+
+// admitFiles refuses a write whose author may not attach its files, or has no room for them.
+func admitFiles(x *state.Txn, w *write) *boardpb.Result {
+	if claim := w.forClaim; claim != nil {
+		if l := x.Lease(claim.Key); l.GetState() != held || l.Generation != claim.Generation {
+			_, r := fence(x, claim.Key, claim.Generation)
+			return r
+		}
+	}
+	had, added := map[string]uint64{}, map[string]bool{}
+	for _, a := range w.hadFiles {
+		had[a.Sha256] = a.Size
+	}
+	total, used := uint64(0), x.StoredBytes(x.BoardName())
+	for i, a := range w.files {
+		total += a.Size
+		if size, kept := had[a.Sha256]; kept && size == a.Size {
+			continue
+		}
+		f := x.StoredFile(a.Sha256)
+		if f == nil || subtle.ConstantTimeCompare([]byte(f.Ticket), []byte(a.Ticket)) == 0 || f.Size != a.Size {
+			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: w.key, Field: fieldTicket, Got: uint64(i + 1)}
+		}
+		// The file may have been uploaded for another board, under the limits of that one.
+		if !added[f.Sha256] && !slices.Contains(f.Boards, x.BoardName()) && !slices.Contains(f.AwaitedBy, x.BoardName()) {
+			if r := roomForFile(x.Settings(), w.key, used, f.Size); r != nil {
+				return r
+			}
+			added[f.Sha256], used = true, used+f.Size
+		}
+	}
+	limit := cmp.Or(x.Settings().GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes)
+	if total > limit && !state.SameAttachments(w.files, w.hadFiles) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: w.key, Field: fieldItemBytes, Got: total, Limit: limit}
+	}
+	return nil
+}
+
+// roomForFile refuses one more file on a board that has used so many bytes.
+func roomForFile(s *boardpb.BoardSettings, key string, used, size uint64) *boardpb.Result {
+	if limit := cmp.Or(s.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes); size > limit {
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: key, Field: fieldFileBytes, Got: size, Limit: limit}
+	}
+	if limit := cmp.Or(s.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes); used+size > limit {
+		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_ATTACHMENTS, Key: key, Field: fieldBoardBytes, Got: used + size, Limit: limit}
+	}
+	return nil
+}
+
+func withoutTickets(files []*boardpb.Attachment) (kept []*boardpb.Attachment) {
+	for _, a := range files {
+		kept = append(kept, &boardpb.Attachment{Name: a.Name, Size: a.Size, Sha256: a.Sha256})
+	}
+	return kept
+}
+
+// resultOf is the value that a completion stores, or nil. Files need a version to belong to.
+func resultOf(o *boardpb.Complete) []byte {
+	if o.Result == nil && len(o.Attachments) > 0 {
+		return []byte("null")
+	}
+	return o.Result
+}
+
+// jobMayGetFiles tells whether a worker must ask for the files of an item. It does not search the patterns of after.
+func jobMayGetFiles(x *state.Txn, l *boardpb.Lease) bool {
+	resultHasFiles := func(key string) bool {
+		if p, _ := state.ParsePattern(key); !p.Literal() {
+			return true
+		}
+		ref, why := state.ParseRef(x.Lease(key).GetResultRef())
+		return why == "" && attaches(x.EntryAt(ref.Key, ref.Number))
+	}
+	return l.GetHasAttachments() || slices.ContainsFunc(l.GetNeeds(), resultHasFiles) || slices.ContainsFunc(l.GetAfter(), resultHasFiles)
+}
+
+// explainFiles words the refusals about files. The message is empty for any other answer.
+func explainFiles(r *boardpb.Result) (message, hint string) {
+	switch {
+	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == fieldTicket:
+		return fmt.Sprintf("file %d of %s does not match an upload that the cluster still has", r.Got, r.Key),
+			"upload the file again, and pass on the size, sha256 and ticket that the upload gives"
+	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == stored.FieldUpload:
+		return "the upload has ended, or was abandoned", "upload the file again from its beginning"
+	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == fieldWithheld:
+		return fmt.Sprintf("the edit would copy a part of the input of %s that your credential does not reach", r.Key),
+			"replace both the value and the files, or use a credential that reaches the item's cause"
+	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == fieldFileBytes:
+		return fmt.Sprintf("the file has %d bytes, and the limit is %d", r.Got, r.Limit), "split or compress it, or raise " + r.Field + " with {board-settings}"
+	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == fieldItemBytes:
+		return fmt.Sprintf("the files of %s have %d bytes together, and the limit is %d", r.Key, r.Got, r.Limit),
+			"attach less, or raise " + r.Field + " with {board-settings}"
+	case r.Code == boardpb.Code_CODE_LIMIT_ATTACHMENTS:
+		return fmt.Sprintf("the board's attachments would have %d bytes, and the limit is %d", r.Got, r.Limit),
+			"save what you need, then remove finished items with {purge-done '**'}; or raise " + fieldBoardBytes + " with {board-settings}"
+	case r.Code == boardpb.Code_CODE_STORE_UNAVAILABLE:
+		return "the store of attachments cannot be used now", "try again later; {status} shows the cause"
+	case r.Code == boardpb.Code_CODE_ATTACHMENT_LOST:
+		return "an attached file is missing from the store, or damaged", "upload the same content again, which repairs it"
+	}
+	return explainSteering(r)
+}

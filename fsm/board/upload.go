@@ -1,0 +1,109 @@
+package board
+
+import (
+	"cmp"
+
+	"raftboard/fsm/internal/stored"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/attachname"
+	"raftboard/internal/hint"
+)
+
+// constant: the operations on the records of the store of attachments.
+var (
+	uploadBeginOp = newOp(operation[*boardpb.UploadBegin]{level: state.Level4, role: nodesOnly,
+		check: func(o *boardpb.UploadBegin) *boardpb.Result {
+			return firstBad(checkUpload(o.Id, o.Sha256), checkText("owner", o.Owner, state.MaxOpaque), checkText("principal", o.Principal, state.MaxOpaque))
+		},
+		manage: func(s *state.State, c *boardpb.Command, o *boardpb.UploadBegin) *boardpb.Result {
+			noRoom := roomForUpload(s, o)
+			return stored.Begin(s.BeginTxn(state.ClusterBoard, c), o, noRoom)
+		}})
+	uploadEndOp = newOp(operation[*boardpb.UploadEnd]{level: state.Level4, role: nodesOnly,
+		check: func(o *boardpb.UploadEnd) *boardpb.Result {
+			if o.Sha256 != "" && o.Ticket == "" {
+				return bad("ticket", "a file needs one")
+			}
+			return firstBad(checkUpload(o.Id, o.Sha256), checkText("ticket", o.Ticket, state.MaxOpaque))
+		},
+		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if f := x.StoredFile(x.Command().GetUploadEnd().Sha256); f != nil && k.Outcome == boardpb.Outcome_OUTCOME_OK {
+				stored.WithTicket(r, f)
+			}
+		},
+		manage: func(s *state.State, c *boardpb.Command, o *boardpb.UploadEnd) *boardpb.Result {
+			return stored.End(s.BeginTxn(state.ClusterBoard, c), o)
+		}})
+	attachmentSweepOp = newOp(operation[*boardpb.AttachmentSweep]{level: state.Level4, role: nodesOnly, manage: stored.Sweep,
+		check: func(o *boardpb.AttachmentSweep) *boardpb.Result {
+			if n := max(len(o.Files), len(o.Abandoned), len(o.Deleted)); n > stored.MaxSwept {
+				return bad("attachment_sweep", "a list has %d elements; send at most %d at a time", n, stored.MaxSwept)
+			}
+			return nil
+		}})
+)
+
+func checkUpload(id, sha string) *boardpb.Result {
+	const idDigits = 32
+	if !attachname.IsHex(id, idDigits) {
+		return bad("id", "give %d hex digits in lower case", idDigits)
+	}
+	if sha != "" && !attachname.IsHex(sha, attachname.HashDigits) {
+		return bad("sha256", "give %d hex digits in lower case", attachname.HashDigits)
+	}
+	return nil
+}
+
+// roomForUpload refuses a new upload that is past a limit. Whoever holds an item may use half of the memory budget's
+// reserve, which leaves the other half for the completion.
+func roomForUpload(s *state.State, o *boardpb.UploadBegin) *boardpb.Result {
+	name := o.Board
+	switch {
+	case name == "" || o.Renew:
+		return nil
+	case s.BoardExists(name):
+	case name == state.DefaultBoard:
+		name = state.ClusterBoard // which has the default limits too
+	default:
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "board " + clip(name)}
+	}
+	x := s.BeginTxn(name, nil)
+	if r := roomForFile(x.Settings(), "", x.StoredBytes(o.Board), o.Size); r != nil {
+		return r
+	}
+	if x.FitsBudget(0) || x.FitsHalfTheReserve(0) && s.HoldsItem(name, o.Principal) {
+		return nil
+	}
+	return overBudget(s.Cluster(), "", x.MemoryWith(0))
+}
+
+// MayUpload refuses an actor who could attach no file on a board, or returns nil.
+func MayUpload(v *state.View, actor *boardpb.Actor, boardName, incarnation string) *boardpb.Result {
+	if level := v.Cluster().Level; level < state.Level4 {
+		return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: state.Level4,
+			Message: "attachments need feature level 4, which the cluster has not reached"},
+			hint.New("upgrade all nodes; {status} shows which ones hold the level back"))
+	}
+	// A work batch is the write that names no key by itself.
+	write := &boardpb.Command{Board: boardName, Actor: actor, Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{}}}
+	r := cmp.Or(checkNamed("board", clip(boardName)), MayAct(v.Cluster(), write), Permit(write))
+	switch b := v.Board(boardName); {
+	case r != nil:
+	case b == nil:
+		r = &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "board " + boardName}
+	case incarnation != "" && incarnation != b.Incarnation():
+		r = &boardpb.Result{Code: boardpb.Code_CODE_RESET, Incarnation: b.Incarnation(), Rev: b.Rev()}
+	case b.Closed():
+		r = &boardpb.Result{Code: boardpb.Code_CODE_STOPPING, Field: boardName, Limit: b.Head().ClosedRev}
+	default:
+		return nil
+	}
+	return Explain(r)
+}
+
+// PlanSweep lists the sweeps that would change something at the board time nowT. nextDueT is when time alone adds to
+// them, or 0 for never. Plan again after they are applied. It is linear in the files, and reads no entry.
+func PlanSweep(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDueT int64) {
+	return stored.Plan(v, nowT)
+}

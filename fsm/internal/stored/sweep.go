@@ -1,0 +1,124 @@
+package stored
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// MaxSwept bounds each list of a sweep.
+const MaxSwept = 256
+
+const (
+	awaitedMs            = 3_600_000 // a file that is not attached counts so long for the board that it was uploaded for
+	leastAwaitedMs       = 60_000    // and it stays at least so long, however short the grace is
+	leastIdleMs          = 20_000    // an upload without a renewal is abandoned after the grace, but within these bounds
+	mostIdleMs           = 3_600_000
+	never          int64 = math.MaxInt64
+)
+
+// survey is what a plan and a sweep judge by. The sweep makes its own, so a plan that is out of date does no harm.
+type survey struct {
+	graceMs  int64
+	users    map[string][]string
+	complete bool
+}
+
+func (s survey) abandonedAt(u *boardpb.Upload) int64 {
+	if u == nil || u.Discarded {
+		return never
+	}
+	return u.TMs + min(mostIdleMs, max(s.graceMs, leastIdleMs))
+}
+
+func (s survey) removedAt(f *boardpb.StoredFile) int64 {
+	switch {
+	case len(f.Boards) > 0 || !s.complete:
+		return never
+	case len(f.AwaitedBy) > 0:
+		return f.TMs + max(s.graceMs, leastAwaitedMs)
+	}
+	return f.TMs + s.graceMs
+}
+
+func awaitedUntil(f *boardpb.StoredFile) int64 {
+	if len(f.AwaitedBy) == 0 {
+		return never
+	}
+	return f.TMs + awaitedMs
+}
+
+// Plan lists the sweeps that would change something at a board time, and says when more are due, or 0.
+func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDueT int64) {
+	s := survey{graceMs: v.AttachmentGraceMs()}
+	if n, _ := v.StoredTotals(); n > 0 {
+		s.users, s.complete = v.FileUsers()
+	}
+	due := func(t int64) bool {
+		if t > nowT && t != never {
+			nextDueT = min(cmp.Or(nextDueT, t), t)
+		}
+		return t <= nowT
+	}
+	var files, abandoned []string
+	for f := range v.StoredFiles() {
+		if !slices.Equal(f.Boards, s.users[f.Sha256]) || due(min(s.removedAt(f), awaitedUntil(f))) {
+			files = append(files, f.Sha256)
+		}
+	}
+	for u := range v.Uploads() {
+		if due(s.abandonedAt(u)) {
+			abandoned = append(abandoned, u.Id)
+		}
+	}
+	for some := range slices.Chunk(files, MaxSwept) {
+		sweeps = append(sweeps, &boardpb.AttachmentSweep{Files: some})
+	}
+	for some := range slices.Chunk(abandoned, MaxSwept) {
+		sweeps = append(sweeps, &boardpb.AttachmentSweep{Abandoned: some})
+	}
+	return sweeps, nextDueT
+}
+
+// Sweep brings the records that it names up to date.
+func Sweep(st *state.State, c *boardpb.Command, o *boardpb.AttachmentSweep) *boardpb.Result {
+	s := survey{graceMs: cmp.Or(st.Cluster().AttachmentGraceMs, state.DefaultAttachmentGraceMs)}
+	s.users, s.complete = st.FileUsers(o.Files)
+	x := st.BeginTxn(state.ClusterBoard, c)
+	for _, sha := range o.Files {
+		if f := x.StoredFile(sha); f != nil {
+			x.PutStoredFile(f.Sha256, s.swept(x, proto.CloneOf(f)))
+		}
+	}
+	for _, id := range o.Abandoned {
+		if u := x.Upload(id); s.abandonedAt(u) <= x.T() {
+			discard(x, u, u.Sha256)
+		}
+	}
+	for _, id := range o.Deleted {
+		if x.Upload(id).GetDiscarded() {
+			x.PutUpload(id, nil)
+		}
+	}
+	return commit(x)
+}
+
+// swept changes the copy of a file's record, or returns nil if the file goes.
+func (s survey) swept(x *state.Txn, f *boardpb.StoredFile) *boardpb.StoredFile {
+	if awaitedUntil(f) <= x.T() {
+		f.AwaitedBy = nil
+	}
+	if len(f.Boards) > 0 && len(s.users[f.Sha256]) == 0 {
+		f.TMs = x.T()
+	}
+	if f.Boards = s.users[f.Sha256]; s.removedAt(f) > x.T() {
+		return f
+	}
+	discardBytesOf(x, f)
+	return nil
+}

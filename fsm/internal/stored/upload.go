@@ -1,0 +1,91 @@
+package stored
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// FieldUpload is in the not_found for an upload that has ended.
+const FieldUpload = "upload"
+
+func ended() *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: FieldUpload}
+}
+
+func commit(x *state.Txn) *boardpb.Result {
+	x.Commit()
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+}
+
+// Begin records or renews an upload. noRoom is the refusal that a new one gets, or nil.
+func Begin(x *state.Txn, o *boardpb.UploadBegin, noRoom *boardpb.Result) *boardpb.Result {
+	switch u := x.Upload(o.Id); {
+	case u.GetDiscarded(), o.Renew && (u == nil || o.Sha256 != "" && hasOtherHash(u, o.Sha256)):
+		return ended()
+	case o.Renew:
+		u = proto.CloneOf(u)
+		u.TMs, u.Sha256 = x.T(), cmp.Or(u.Sha256, o.Sha256)
+		x.PutUpload(o.Id, u)
+	case u != nil, x.UploadIsFile(o.Id): // a second record would be abandoned, and take the file's bytes with it
+	case noRoom != nil:
+		return noRoom
+	default:
+		x.PutUpload(o.Id, &boardpb.Upload{Id: o.Id, Owner: o.Owner, Board: o.Board, Principal: o.Principal, Size: o.Size, TMs: x.T(), Sha256: o.Sha256})
+	}
+	return commit(x)
+}
+
+func hasOtherHash(u *boardpb.Upload, sha string) bool { return u.Sha256 != "" && u.Sha256 != sha }
+
+// End makes a file of an upload, or discards it.
+func End(x *state.Txn, o *boardpb.UploadEnd) *boardpb.Result {
+	u, f := x.Upload(o.Id), proto.CloneOf(x.StoredFile(o.Sha256))
+	switch {
+	case o.Sha256 == "":
+		if u != nil {
+			discard(x, u, u.Sha256)
+		}
+		return commit(x)
+	case f.GetUpload() == o.Id:
+		return WithTicket(commit(x), f)
+	case u == nil, hasOtherHash(u, o.Sha256), f != nil && f.Size != u.Size,
+		u.Discarded && (f == nil || u.Sha256 == "" || f.Upload == o.Replaces):
+		return ended()
+	case f == nil:
+		f = &boardpb.StoredFile{Sha256: o.Sha256, Size: u.Size, Owner: u.Owner, Upload: u.Id, Ticket: o.Ticket}
+		x.PutUpload(u.Id, nil)
+	case f.Upload == o.Replaces:
+		discardBytesOf(x, f)
+		f.Owner, f.Upload = u.Owner, u.Id
+		x.PutUpload(u.Id, nil)
+	default:
+		discard(x, u, o.Sha256)
+	}
+	if at, listed := slices.BinarySearch(f.AwaitedBy, u.Board); !listed && u.Board != "" {
+		f.AwaitedBy = slices.Insert(f.AwaitedBy, at, u.Board)
+	}
+	f.TMs = x.T()
+	x.PutStoredFile(f.Sha256, f)
+	return WithTicket(commit(x), f)
+}
+
+// WithTicket adds to an answer what a write needs in order to attach a file.
+func WithTicket(r *boardpb.Result, f *boardpb.StoredFile) *boardpb.Result {
+	r.Attachments = []*boardpb.Attachment{{Size: f.Size, Sha256: f.Sha256, Ticket: f.Ticket}}
+	return r
+}
+
+func discard(x *state.Txn, u *boardpb.Upload, sha string) {
+	u = proto.CloneOf(u)
+	u.Discarded, u.Sha256 = true, sha
+	x.PutUpload(u.Id, u)
+}
+
+func discardBytesOf(x *state.Txn, f *boardpb.StoredFile) {
+	discard(x, &boardpb.Upload{Id: f.Upload, Owner: f.Owner, Size: f.Size, TMs: x.T()}, f.Sha256)
+}

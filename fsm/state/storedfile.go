@@ -1,0 +1,234 @@
+package state
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// The cluster's board has the records of what is in the store of attachments. Callers change only copies of them.
+
+var (
+	uploadTable     = new(plainTable[*boardpb.Upload])     // constant: by id
+	storedFileTable = new(plainTable[*boardpb.StoredFile]) // constant: by hash
+)
+
+// storedFileMemory is the price of both kinds of record, so that the end of an upload and a removal need no room.
+const storedFileMemory = 1024
+
+// storeIndex is derived from those records.
+type storeIndex struct {
+	bytes   totals // by board, what counts against its limit; under ClusterBoard, the size of all files
+	uploads totals // the ids of those that became files
+}
+
+func (e *encoder) upload(board string, v *boardpb.Upload) Sum {
+	e.start('d', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func (e *encoder) storedFile(board string, v *boardpb.StoredFile) Sum {
+	e.start('e', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func (b *board) storeMemory() uint64 {
+	if b.name != ClusterBoard {
+		return 0
+	}
+	return uint64(storedFileMemory * (uploadTable.on(b).len() + storedFileTable.on(b).len()))
+}
+
+func (s *storeIndex) followUpload(u *boardpb.Upload, sign int) {
+	if u.GetBoard() != "" && !u.Discarded {
+		s.bytes.add(u.Board, u.Size, sign)
+	}
+}
+
+func (s *storeIndex) followFile(f *boardpb.StoredFile, sign int) {
+	if f == nil {
+		return
+	}
+	s.uploads.add(f.Upload, 1, sign)
+	names := slices.Concat([]string{ClusterBoard}, f.Boards, f.AwaitedBy)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		s.bytes.add(name, f.Size, sign)
+	}
+}
+
+func (b *board) recountStore() {
+	b.store = storeIndex{}
+	uploadTable.on(b).scan(func(_ string, r *Record[*boardpb.Upload]) bool { b.store.followUpload(r.newest(), +1); return true })
+	storedFileTable.on(b).scan(func(_ string, r *Record[*boardpb.StoredFile]) bool { b.store.followFile(r.newest(), +1); return true })
+}
+
+func (x *Txn) commitUploads(at uint64) {
+	for _, ch := range uploadTable.staged(x).list {
+		x.b.store.followUpload(x.Upload(ch.key), -1)
+		x.b.store.followUpload(ch.v, +1)
+	}
+	commitPlain(x, at, uploadTable, (*encoder).upload)
+}
+
+// commitStoredFiles writes to the cluster's board whichever board the Txn is of, because attaching changes both.
+func (x *Txn) commitStoredFiles(at uint64) {
+	own, cluster := x.b, x.s.boards[ClusterBoard]
+	for _, ch := range storedFileTable.staged(x).list {
+		old, _ := storedFileTable.on(cluster).get(ch.key)
+		cluster.store.followFile(old, -1)
+		cluster.store.followFile(ch.v, +1)
+	}
+	x.b = cluster
+	commitPlain(x, at, storedFileTable, (*encoder).storedFile)
+	x.b = own
+	cluster.unpublished |= 1 << storedFileTable.position
+	x.s.touch(cluster)
+}
+
+// Upload returns the record of an upload, or nil. What this Txn staged does not show.
+func (x *Txn) Upload(id string) *boardpb.Upload {
+	u, _ := uploadTable.on(x.s.boards[ClusterBoard]).get(id)
+	return u
+}
+
+// UploadIsFile tells whether a file has the bytes of an upload.
+func (x *Txn) UploadIsFile(id string) bool { return x.s.boards[ClusterBoard].store.uploads.of(id) > 0 }
+
+// PutUpload stages the record of an upload, or with nil its end. The Txn must be of the cluster.
+func (x *Txn) PutUpload(id string, u *boardpb.Upload) { uploadTable.put(x, id, u, u == nil) }
+
+// StoredFile returns the record of a content as this Txn leaves it, or nil.
+func (x *Txn) StoredFile(sha string) *boardpb.StoredFile {
+	if at := storedFileTable.staged(x).lookup(sha); at != nil {
+		return at.v
+	}
+	f, _ := storedFileTable.on(x.s.boards[ClusterBoard]).get(sha)
+	return f
+}
+
+// PutStoredFile stages the record of a content, or with nil its end.
+func (x *Txn) PutStoredFile(sha string, f *boardpb.StoredFile) {
+	storedFileTable.put(x, sha, f, f == nil)
+}
+
+// noteAttached makes the board a user of the files of a new version. A restored board may have some without a record.
+func (x *Txn) noteAttached(files []*boardpb.Attachment) {
+	x.attaches = true
+	for _, a := range files {
+		f := x.StoredFile(a.Sha256)
+		at, uses := slices.BinarySearch(f.GetBoards(), x.b.name)
+		awaits := slices.Contains(f.GetAwaitedBy(), x.b.name)
+		if f == nil || uses && !awaits {
+			continue
+		}
+		if f = proto.CloneOf(f); !uses {
+			f.Boards = slices.Insert(f.Boards, at, x.b.name)
+		}
+		if !awaits {
+			x.attachedBytes += f.Size
+		}
+		f.AwaitedBy = slices.DeleteFunc(f.AwaitedBy, func(name string) bool { return name == x.b.name })
+		x.PutStoredFile(f.Sha256, f)
+	}
+}
+
+// StoredBytes is what counts against the max_board_attachment_bytes of a board, with what this Txn has attached.
+func (x *Txn) StoredBytes(board string) uint64 {
+	return x.s.boards[ClusterBoard].store.bytes.of(board) + x.attachedBytes
+}
+
+// StoredBytes is what counts against the board's max_board_attachment_bytes.
+func (b *Board) StoredBytes() uint64 {
+	return totalIn(treesOf(b.view.clusterBoard()).storedBytes, b.name)
+}
+
+// HoldsItem tells whether a principal holds an item of a board. It is linear in the leases that are held there.
+func (s *State) HoldsItem(board, principal string) (holds bool) {
+	if b := s.boards[board]; b != nil {
+		b.holdings.Scan(func(h holding) bool {
+			loop, _ := loopTable.on(b).get(h.loop)
+			holds = loop.GetPrincipal() == principal && b.lease(h.key).GetPosted()
+			return !holds
+		})
+	}
+	return holds
+}
+
+// FileUsers lists the boards that refer to each of some contents, sorted. complete is false while a fork or a restore
+// is under way, whose board may refer to any file.
+func (s *State) FileUsers(hashes []string) (users map[string][]string, complete bool) {
+	users = make(map[string][]string, len(hashes))
+	for name, b := range s.boards { // the lists are sorted, so this order does not matter
+		for i := 0; i < len(hashes) && b.references.byKey.Len() > 0; i++ {
+			if sha := hashes[i]; b.references.of(sha) > 0 {
+				if at, listed := slices.BinarySearch(users[sha], name); !listed {
+					users[sha] = slices.Insert(users[sha], at, name)
+				}
+			}
+		}
+	}
+	return users, s.Job() == nil && s.boards[ClusterBoard].newestPart() == nil
+}
+
+// FileUsers does the same for all contents.
+func (v *View) FileUsers() (users map[string][]string, complete bool) {
+	users = map[string][]string{}
+	boardsOf(v).Scan(func(name string, p *published) bool {
+		if references := treesOf(&Board{published: p}).references; references != nil {
+			references.Scan(func(sha string, _ uint64) bool { users[sha] = append(users[sha], name); return true })
+		}
+		return true
+	})
+	cluster := v.clusterBoard().published
+	return users, jobTable.in(cluster).len()+partTable.in(cluster).len() == 0
+}
+
+func (v *View) clusterBoard() *Board {
+	p, _ := boardsOf(v).Get(ClusterBoard)
+	return &Board{published: p, view: v}
+}
+
+// StoredFile returns the record of a content, or nil. Its ticket is a secret.
+func (v *View) StoredFile(sha string) *boardpb.StoredFile {
+	b := v.clusterBoard()
+	f, _ := storedFileTable.in(b.published).get(sha, b.at)
+	return f
+}
+
+// StoredFile is that of the board's View.
+func (b *Board) StoredFile(sha string) *boardpb.StoredFile { return b.view.StoredFile(sha) }
+
+// Upload returns the record of an upload, or nil.
+func (v *View) Upload(id string) *boardpb.Upload {
+	b := v.clusterBoard()
+	u, _ := uploadTable.in(b.published).get(id, b.at)
+	return u
+}
+
+// StoredFiles lists the files by hash.
+func (v *View) StoredFiles() iter.Seq[*boardpb.StoredFile] {
+	return func(yield func(*boardpb.StoredFile) bool) { storedFileTable.all(v.clusterBoard().published, yield) }
+}
+
+// Uploads lists the running and the discarded uploads by id.
+func (v *View) Uploads() iter.Seq[*boardpb.Upload] {
+	return func(yield func(*boardpb.Upload) bool) { uploadTable.all(v.clusterBoard().published, yield) }
+}
+
+// StoredTotals counts the files, also those in their grace period.
+func (v *View) StoredTotals() (files, bytes uint64) {
+	b := v.clusterBoard()
+	return uint64(storedFileTable.in(b.published).len()), b.StoredBytes()
+}
+
+// AttachmentGraceMs is how long a file outlives its last reference.
+func (v *View) AttachmentGraceMs() int64 {
+	return cmp.Or(v.cluster.AttachmentGraceMs, DefaultAttachmentGraceMs)
+}

@@ -1,0 +1,116 @@
+package query
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// A page of files ends with the prerequisite that reaches one of these bounds. One row has at most 600 KB.
+const (
+	filesPageBytes = 512 << 10
+	filesPageItems = 4096
+)
+
+// keyOfFiles is the key that the caller's credential must reach.
+func keyOfFiles(q *wirepb.AttachmentsQuery) string {
+	if q.GetRef() == "" {
+		return q.GetItem()
+	}
+	key, _, _ := strings.Cut(strings.TrimPrefix(q.Ref, "kv:"), "@")
+	return key
+}
+
+func readAttachments(b *state.Board, q *wirepb.AttachmentsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	if (q.GetRef() == "") == (q.GetItem() == "") {
+		return refusal.BadField("ref", "the query must name either a version or an item", "give ref or item, and not both")
+	}
+	e, _, l, _, refused := board.Get(b, keyOfFiles(q))
+	if refused != nil && refused.Code != boardpb.Code_CODE_NOT_FOUND {
+		return refused
+	}
+	switch ref, why := state.ParseRef(q.Ref); {
+	case q.Item != "" && l != nil:
+		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: filesOfJob(b, l, q.After)}
+		return nil
+	case q.Item != "":
+		return refusal.New(boardpb.Code_CODE_NOT_FOUND, q.Item+" is not an item on this board", "check its key, or ask for the files of a key with ref")
+	case why != "":
+		return refusal.BadField("ref", fmt.Sprintf("ref %+q: %s", refusal.Clip(q.Ref, 80), why), "give a key, or key@version")
+	case ref.Number > 0:
+		if e = b.EntryAt(ref.Key, ref.Number); e == nil || e.Deleted {
+			return refusal.New(boardpb.Code_CODE_NOT_FOUND, "the board does not have "+q.Ref, "leave the version out to get the newest one")
+		}
+	case refused != nil:
+		return refused
+	}
+	answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: &wirepb.AttachmentsAnswer{Rows: []*wirepb.AttachmentsRow{filesRow(b, e.Key, e.Version)}}}
+	return nil
+}
+
+func versionRef(key string, version uint64) string { return fmt.Sprintf("%s@%d", key, version) }
+
+func filesRow(b *state.Board, key string, version uint64) *wirepb.AttachmentsRow {
+	files, withheld := b.AttachmentsAt(key, version)
+	return &wirepb.AttachmentsRow{Ref: versionRef(key, version), Attachments: files, Withheld: withheld}
+}
+
+func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.AttachmentsAnswer {
+	out, size := &wirepb.AttachmentsAnswer{}, 0
+	if !b.HasAttachments() {
+		return out
+	}
+	add := func(prerequisite, key string, version uint64) {
+		if row := filesRow(b, key, version); row.Withheld || len(row.Attachments) > 0 {
+			row.Prerequisite = prerequisite
+			out.Rows, size = append(out.Rows, row), size+proto.Size(row)
+		}
+	}
+	if after == "" {
+		add("", l.Key, l.PostedVersion)
+	}
+	keys := donePrerequisites(b, l, after)
+	for i, key := range keys {
+		if i == filesPageItems || i > 0 && size >= filesPageBytes {
+			out.Next = keys[i-1]
+			break
+		}
+		if result, why := state.ParseRef(b.Lease(key).ResultRef); why == "" {
+			add(key, result.Key, result.Number)
+		}
+	}
+	return out
+}
+
+// donePrerequisites lists the done items behind a key that an item needs or comes after, in order. Of each pattern it
+// takes one more than a page holds.
+func donePrerequisites(b *state.Board, l *boardpb.Lease, after string) (keys []string) {
+	counts := func(other *boardpb.Lease) bool {
+		return other.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && other.Key > after && other.Key != l.Key
+	}
+	for _, key := range l.Needs {
+		if need := b.Lease(key); state.IsPrerequisite(need, l) && counts(need) {
+			keys = append(keys, key)
+		}
+	}
+	for _, entry := range l.After {
+		p, _ := state.ParsePattern(entry) // checked when it was posted
+		most := len(keys) + filesPageItems
+		b.PeekLeases(max(p.Prefix(), after), func(key string, other *boardpb.Lease) bool {
+			if p.Match(key) && counts(other) && state.Covers(p, other) {
+				keys = append(keys, key)
+			}
+			return !p.Literal() && strings.HasPrefix(key, p.Prefix()) && len(keys) <= most
+		})
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
