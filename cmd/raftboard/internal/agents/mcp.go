@@ -107,8 +107,12 @@ func (a *app) newBridge(ctx context.Context, o mcpOptions, fs *pflag.FlagSet) (*
 	if err := a.remote.FollowMembers(ctx, cfg); err != nil {
 		return nil, err
 	}
-	return &mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Item: item, Toolsets: o.toolsets, Version: a.version,
-		CredentialNote: a.g.CredentialNote(boardpb.Code_CODE_UNAUTHENTICATED)}, nil
+	bridge := &mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Item: item, Toolsets: o.toolsets, Version: a.version,
+		CredentialNote: a.g.CredentialNote(boardpb.Code_CODE_UNAUTHENTICATED)}
+	if item != nil {
+		bridge.Outputs = new(outputs).upload
+	}
+	return bridge, nil
 }
 
 // explainToHost serves tools that name the cause until the input ends, and then returns it. Hosts hide the error of a

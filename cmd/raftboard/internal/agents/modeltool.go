@@ -2,11 +2,13 @@ package agents
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
 	"raftboard/internal/modeltext"
@@ -16,10 +18,17 @@ import (
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
 	agent := &toolset.Agent{Loops: &lease.Loops{}, Dir: ".", Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
 	// Under --require-finish the tools serve the worker's one item, as those of the bridge do. Other jobs may claim more keys.
-	if item, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE")); err == nil && item.Loop == a.g.Loop && cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" {
-		agent.Item = &item
+	item, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
+	if err == nil && item.Loop == a.g.Loop && (cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" || completesWithFiles(item, name, input)) {
+		agent.Item, agent.Outputs = &item, new(outputs).upload
 	}
 	return agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { return a.runTool(ctx, agent, name, input) })
+}
+
+func completesWithFiles(item lease.Handle, tool string, input []byte) bool {
+	var call struct{ Lease, Action string }
+	return tool == "bb_finish" && json.Unmarshal(input, &call) == nil && call.Action == "complete" && call.Lease == item.String() &&
+		len(job.ListFiles(cli.Getenv("RAFTBOARD_OUT"))) > 0
 }
 
 // runTool lets the client's own tools bypass the catalog, which would cut their waits short.

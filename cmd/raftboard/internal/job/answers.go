@@ -137,7 +137,8 @@ func (a *answers) reject(item *answered, flaw string, line []byte) {
 func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessage) {
 	for name := range fields {
 		switch name {
-		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input":
+		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input",
+			"in_dir", "out_dir":
 		default:
 			if !a.warned {
 				a.warned = true

@@ -21,10 +21,14 @@ import (
 // make "$RAFTBOARD_OUT/*" the root of the file system.
 const NoDir = os.DevNull + "/no-directory"
 
-// Dirs holds a directory of inputs and one of outputs for each item of a command. A nil one has NoDir for all.
+// ErrNoDirs says that this machine cannot work on items with files.
+var ErrNoDirs = errors.New("there is no place for files; set TMPDIR to a directory that you may write to")
+
+// Dirs holds the directory of a command's inputs, and that of its outputs.
 type Dirs struct {
+	Err error // wraps ErrNoDirs if they could not be made; both are then NoDir
+
 	prefix, top string
-	items       int
 	lock        *os.File // keeps SweepDirs away; nil on a system without locks
 }
 
@@ -35,61 +39,54 @@ func dirsPrefix() string {
 }
 
 // MakeDirs makes empty directories, which the guard removes if this process is killed.
-func (g *Guard) MakeDirs(items int) (*Dirs, error) {
+func (g *Guard) MakeDirs() *Dirs {
 	temp, err := filepath.Abs(os.TempDir())
-	d := &Dirs{prefix: filepath.Join(temp, dirsPrefix()+strconv.Itoa(g.cmd.Process.Pid)+"-"), items: items}
+	d := &Dirs{prefix: filepath.Join(temp, dirsPrefix()+strconv.Itoa(g.cmd.Process.Pid)+"-")}
 	d.top = d.newName()
-	if err = cmp.Or(err, os.Mkdir(d.top, 0o700)); err != nil {
-		return nil, err
-	}
-	d.lock, _ = lockDir(d.top) // where there are no locks, other workers do not sweep
-	for i := range items {
-		if err := cmp.Or(os.Mkdir(d.In(i), 0o700), os.Mkdir(d.Out(i), 0o700)); err != nil {
-			return nil, errors.Join(err, d.Remove())
+	if err = cmp.Or(err, os.Mkdir(d.top, 0o700)); err == nil {
+		d.lock, _ = lockDir(d.top) // where there are no locks, other workers do not sweep
+		if err = cmp.Or(os.Mkdir(d.In(), 0o700), os.Mkdir(d.Out(), 0o700)); err == nil {
+			return d
 		}
+		_ = d.Remove() // the first error says more
 	}
-	return d, nil
+	return &Dirs{Err: fmt.Errorf("%w: %w", ErrNoDirs, err)}
 }
 
 func (d *Dirs) newName() string { return d.prefix + strconv.FormatUint(rand.Uint64(), 36) }
 
-// In is the directory of an item's inputs.
-func (d *Dirs) In(item int) string { return d.path("in", item) }
+// In is the directory of inputs.
+func (d *Dirs) In() string { return d.path("in") }
 
-// Out is the directory of an item's outputs.
-func (d *Dirs) Out(item int) string { return d.path("out", item) }
+// Out is the directory of outputs.
+func (d *Dirs) Out() string { return d.path("out") }
 
-func (d *Dirs) path(name string, item int) string {
-	if d == nil {
+func (d *Dirs) path(name string) string {
+	if d.Err != nil {
 		return NoDir
 	}
-	if item > 0 {
-		name += strconv.Itoa(item)
-	}
-	return d.top + string(filepath.Separator) + name
+	return filepath.Join(d.top, name)
 }
 
-// Renew makes the directories fit for another command, unless they are too few or the last one has changed them. That
-// costs a tenth of making new ones. The paths that the last command knew lead nowhere afterwards.
-func (d *Dirs) Renew(items int) bool {
+// Env names both for a command.
+func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTBOARD_OUT=" + d.Out()} }
+
+// Renew makes unused directories fit for another command, which costs far less than new ones. A process that the last
+// command has detached must not add to the next result, so the paths change, and the directory of outputs is a new one.
+func (d *Dirs) Renew() bool {
 	name := d.newName()
-	if items > d.items || os.Rename(d.top, name) != nil {
+	if d.Err != nil || syscall.Rename(d.top, name) != nil {
 		return false
 	}
 	d.top = name
-	for i := range items {
-		if !isPrivate(d.In(i)) || !isPrivate(d.Out(i)) || !isEmpty(d.In(i)) || !isEmpty(d.Out(i)) {
-			return false
-		}
-	}
-	return isPrivate(d.top)
+	return isPrivate(d.top) && isPrivate(d.In()) && isEmpty(d.In()) && syscall.Rmdir(d.Out()) == nil && os.Mkdir(d.Out(), 0o700) == nil
 }
+
+// Exist is false once a cleaner of the temporary directory has been at them.
+func (d *Dirs) Exist() bool { return isPrivate(d.In()) && isPrivate(d.Out()) }
 
 // Remove deletes the directories with all that is in them.
 func (d *Dirs) Remove() error {
-	if d == nil {
-		return nil
-	}
 	defer func() { _ = d.lock.Close() }()
 	return WhenWritable(d.top, func() error { return os.RemoveAll(d.top) })
 }
@@ -109,7 +106,8 @@ func WhenWritable(dir string, remove func() error) error {
 }
 
 // SweepDirs removes the directories of workers that were killed. Without locks, only a worker's own guard knows that.
-func SweepDirs() (failed error) {
+// What it cannot remove stays for the next sweep.
+func SweepDirs() {
 	entries, _ := os.ReadDir(os.TempDir()) // a worker needs none for items without files
 	prefix := dirsPrefix()
 	for _, entry := range entries {
@@ -119,10 +117,9 @@ func SweepDirs() (failed error) {
 			continue
 		}
 		if lock, err := lockDir(top); err == nil || !errors.Is(err, platform.ErrLocked) && strings.HasPrefix(rest, strconv.Itoa(os.Getpid())+"-") {
-			failed = errors.Join(failed, (&Dirs{top: top, lock: lock}).Remove())
+			_ = (&Dirs{top: top, lock: lock}).Remove()
 		}
 	}
-	return failed
 }
 
 func lockDir(dir string) (*os.File, error) {
@@ -134,19 +131,6 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
-}
-
-// HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.
-func HasOutputs(dir string) (bool, error) {
-	switch info, err := os.Lstat(dir); {
-	case dir == NoDir, errors.Is(err, fs.ErrNotExist):
-		return false, nil
-	case err != nil:
-		return false, err
-	case !info.IsDir():
-		return false, errors.New("the directory for outputs was replaced by a link or a file; copy the files into it instead")
-	}
-	return !isEmpty(dir), nil
 }
 
 func isPrivate(dir string) bool {

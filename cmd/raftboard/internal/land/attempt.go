@@ -27,6 +27,8 @@ type Task struct {
 	Env   []string
 	Log   job.Log
 	Run   func(context.Context, Place) (result []byte, err error)
+	// Files stores what the command has left for its result. If the command has made an offer, it returns the files of that.
+	Files func(context.Context, *boardpb.Offer) ([]*boardpb.Attachment, error)
 }
 
 // Place is where a command runs.
@@ -111,7 +113,7 @@ func (a *attempt) work(ctx context.Context) error {
 	return err
 }
 
-// runCommand ends with the work committed and the result at hand.
+// runCommand ends with the work committed and the result at hand, with its files stored.
 func (a *attempt) runCommand(ctx context.Context) error {
 	conflicts, err := a.prepare(ctx)
 	if err != nil && ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil { // a mistake in the flags is more likely than bad luck
@@ -150,7 +152,10 @@ func (a *attempt) runCommand(ctx context.Context) error {
 	}
 	limited, cancel = a.limited(ctx) // for the hooks
 	defer cancel()
-	return a.commit(limited)
+	if err = a.commit(limited); err == nil { // before the line, where an upload would hold up the others
+		a.done.Attachments, err = a.Files(ctx, item.GetReview().GetOffer())
+	}
+	return err
 }
 
 func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
@@ -202,7 +207,7 @@ func (a *attempt) takeOver(ctx context.Context, commit string, offer *boardpb.Of
 }
 
 func (a *attempt) accept(offer *boardpb.Offer, me string) {
-	a.done, a.cites, a.offered = client.Done{Result: offer.Result}, offer.Cites, true
+	a.done, a.cites, a.offered = client.Done{Result: offer.Result, Attachments: offer.Attachments}, offer.Cites, true
 	if offer.Worker == me { // only its owner may write that key
 		a.done.ResultsKey = offer.ResultsKey
 	}

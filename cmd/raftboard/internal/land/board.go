@@ -103,6 +103,9 @@ func accepted(res *boardpb.Result, err error) error {
 
 // isFinal tells that the board has refused something, and that waiting will not help.
 func isFinal(err error) bool {
+	if errors.Is(err, client.ErrLimitAttachments) { // waiting in the line would hold up items without files
+		return true
+	}
 	refused, is := errors.AsType[*client.Error](err)
 	return is && exitcode.OfResult(refused.Result) != exitcode.Unavailable && exitcode.OfResult(refused.Result) != exitcode.Limit
 }

@@ -290,7 +290,8 @@ func (a *attempt) blamePush(ctx context.Context, refused error) error {
 // handOver postpones an item whose work is finished. Its next claimant only has to land it.
 func (a *attempt) handOver(ctx context.Context, problem error) error {
 	if !a.offered {
-		offer := &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.id.Key, Generation: a.id.Generation, Result: a.done.Result}}}
+		offer := &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.id.Key, Generation: a.id.Generation,
+			Result: a.done.Result, Attachments: a.done.Attachments}}}
 		if err := a.insist(ctx, func() error { return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{offer})) }); err != nil {
 			return err
 		}

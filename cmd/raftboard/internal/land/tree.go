@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"raftboard/cmd/raftboard/internal/job"
 )
 
 // tree is a linked work tree. Its exported fields are its record, from which another worker can save and remove it.
@@ -146,7 +147,7 @@ func (t *tree) clean(ctx context.Context, commit string) error {
 	if err := t.reset(ctx, commit); err != nil {
 		return err
 	}
-	if err := t.whenWritable(func() error { return t.git.do(ctx, "clean", "-ffdxq") }); err != nil {
+	if err := job.WhenWritable(t.Dir, func() error { return t.git.do(ctx, "clean", "-ffdxq") }); err != nil {
 		return err
 	}
 	if err := t.updateSubmodules(ctx); err != nil {
@@ -168,20 +169,6 @@ func (t *tree) conflictsAfter(ctx context.Context, merged error) ([]string, erro
 	return slices.Compact(files), nil
 }
 
-// whenWritable repeats a removal that met read-only directories, such as those of Go's module cache.
-func (t *tree) whenWritable(remove func() error) error {
-	if remove() == nil {
-		return nil
-	}
-	_ = filepath.WalkDir(t.Dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() {
-			_ = os.Chmod(path, 0o755) // the second removal reports what is left
-		}
-		return nil
-	})
-	return remove()
-}
-
 // remove does not use "git worktree remove", which refuses a tree that is damaged or only half made.
 func (t *tree) remove() error {
 	if !isTree(t.Dir) {
@@ -190,7 +177,7 @@ func (t *tree) remove() error {
 	t.InUse, t.Commit = false, ""  // or a sweep would save half a tree
 	_ = t.writeRecord()            // on a full disk, the removal matters more
 	_ = os.Remove(t.own("gitdir")) // first, so that Git no longer looks at the rest
-	if err := errors.Join(t.whenWritable(func() error { return os.RemoveAll(t.Dir) }), os.RemoveAll(t.own(""))); err != nil {
+	if err := errors.Join(job.WhenWritable(t.Dir, func() error { return os.RemoveAll(t.Dir) }), os.RemoveAll(t.own(""))); err != nil {
 		return err
 	}
 	return os.RemoveAll(t.record)

@@ -14,12 +14,13 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 )
 
 // childEnv is the environment of a command that works under a lease. The prerequisites go into a
 // file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
-func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish, releaseParks bool) (env []string, cleanUp func(), err error) {
+func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, urls *nodeURLs, requireFinish, releaseParks bool) (env []string, cleanUp func(), err error) {
 	needs, cleanUp := os.DevNull, func() {}
 	if len(held.Needs()) > 0 {
 		if needs, err = writeNeeds(held.Needs()); err != nil {
@@ -34,7 +35,7 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish, releas
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
 		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
 		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
-	return urls.addTo(held.Context(), env), cleanUp, nil
+	return urls.addTo(held.Context(), append(env, dirs.Env()...)), cleanUp, nil
 }
 
 // batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item,

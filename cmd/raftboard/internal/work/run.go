@@ -49,6 +49,8 @@ it has started, SIGKILL 10s later, and exits with 4.
 Unlike work, run neither puts the item on stdin nor stores stdout. CMD reads its item with
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
 appends is recorded as partial work. "raftboard work --help" lists its other variables.
+The item's files are in $RAFTBOARD_IN, and what CMD leaves in $RAFTBOARD_OUT is attached to the
+result. If the store is down, run postpones the item without using an attempt, and exits with 5.
 What CMD prints is also kept for "raftboard logs KEY", unless it goes to a terminal.`,
 		Example: `raftboard run --claim claims/migrate --ttl 1m -- echo migrating
 raftboard post claims/resize '"cat.png"'
@@ -98,6 +100,7 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 		return err
 	}
 	defer stopGuard()
+	defer sweepDirs()()
 	cli.SurviveClosedOutput()
 	c := &cli.Taker{Remote: a.remote, Board: b, TTL: cli.LoopTTL(f.ttl)}
 	defer c.Close(ctx)
@@ -133,7 +136,17 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if !f.noLogs {
 		relay.Log = a.logOf(lease, nil)
 	}
-	env, cleanUp, err := a.childEnv(lease, a.urlsToFind(), f.requireFinish, true)
+	dirs := guard.MakeDirs()
+	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs,
+		show: func(warning string) { a.console.WarnOfLoss("%s", warning) }}
+	defer removeDirs(files.show, dirs)
+	moving, stopMoving := context.WithCancel(lease.Context())
+	defer stopMoving()
+	defer context.AfterFunc(ctx, stopMoving)()
+	if err := files.fetch(moving); err != nil {
+		return a.finishUnmoved(ctx, f, lease, err)
+	}
+	env, cleanUp, err := a.childEnv(lease, dirs, a.urlsToFind(), f.requireFinish, true)
 	if err == nil {
 		defer cleanUp()
 		cmd := exec.Command(argv[0], argv[1:]...)
@@ -158,6 +171,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || err == nil && f.requireFinish && !endedItself(ctx, lease)) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
 	}
+	if err != nil || f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) {
+		_, _ = files.store(moving, &job.UnfinishedError{}) // this only warns
+	}
 	switch exited := err == nil || errors.As(err, &exit); {
 	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
 		return a.requireFinish(ctx, f, lease, exit)
@@ -165,7 +181,11 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		if lost := relay.Unwritten(); lost != nil {
 			return errors.Join(lost, a.finish(f, lease, lost))
 		}
-		return a.finish(f, lease, nil)
+		outputs, err := files.store(moving, nil)
+		if err != nil {
+			return a.finishUnmoved(ctx, f, lease, err)
+		}
+		return a.finish(f, lease, nil, outputs...)
 	case errors.Is(err, client.ErrLost):
 		return a.finish(f, lease, err)
 	case errors.Is(err, context.Canceled):
@@ -186,6 +206,14 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 }
 
+// finishUnmoved ends an attempt whose files could not be fetched or stored.
+func (a *app) finishUnmoved(ctx context.Context, f *runFlags, lease *client.Lease, cause error) error {
+	if ctx.Err() != nil {
+		return errors.Join(ctx.Err(), a.finish(f, lease, client.ErrStopWork))
+	}
+	return cmp.Or(a.finish(f, lease, cause), cli.Refused(cause))
+}
+
 // leaseLost explains the loss, and ends with the fate of the command.
 func (a *app) leaseLost(lease *client.Lease, fate string) error {
 	e := lease.Ended()
@@ -199,8 +227,8 @@ func (a *app) leaseLost(lease *client.Lease, fate string) error {
 }
 
 // finish ends the lease with the child's result or its failure, and says what became of the item.
-func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
-	done, step := client.Done{ResultsKey: f.resultsKey}, nextstep.AfterLargeResult(a.g.Board, lease.Key())
+func (a *app) finish(f *runFlags, lease *client.Lease, failure error, files ...*boardpb.Attachment) error {
+	done, step := client.Done{ResultsKey: f.resultsKey, Attachments: files}, nextstep.AfterLargeResult(a.g.Board, lease.Key())
 	fate := job.Fate(failure)
 	if errors.Is(failure, client.ErrTimeLimit) {
 		failure = overdue(f.timeLimit, failure)
@@ -221,7 +249,7 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, failure, pause)
-	if overruled := a.overruled(ctx, f, lease, outcome, fate); overruled != nil {
+	if overruled := a.overruled(ctx, f, lease, outcome, fate); overruled != nil && (outcome != client.AttemptPostponed || r == nil) {
 		return overruled
 	}
 	if r == nil && err == nil {

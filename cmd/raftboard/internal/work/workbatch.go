@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"raftboard/client"
@@ -39,6 +41,8 @@ type itemLine struct {
 	Note          string          `json:"note,omitempty"`
 	EarlierResult string          `json:"earlier_result,omitempty"`
 	EarlierInput  string          `json:"earlier_input,omitempty"`
+	InDir         string          `json:"in_dir,omitempty"`
+	OutDir        string          `json:"out_dir,omitempty"`
 }
 
 type needField struct {
@@ -66,31 +70,53 @@ func (w *workRun) workInBatches(b *client.Board, opts client.WorkOptions, size i
 }
 
 // workOnBatch runs the command once, and returns a result for each item.
-func (w *workRun) workOnBatch(leases []*client.Lease) (results []client.ItemResult) {
+func (w *workRun) workOnBatch(leases []*client.Lease) []client.ItemResult {
+	results := make([]client.ItemResult, len(leases))
+	for i, lease := range leases {
+		results[i].Lease = lease
+	}
+	dirs, release := w.takeDirs(leases[0].Slot())
+	defer release()
+	w.runBatch(leases, dirs, results)
+	w.storeBatch(dirs, results)
+	for i, item := range results {
+		results[i].Err = w.stopWithoutRoom(item.Lease, item.Err)
+	}
+	return results
+}
+
+// runBatch fills in the results, without their files.
+func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []client.ItemResult) {
 	running, stop := w.batchContext(leases)
 	defer stop()
+	w.fetchBatch(running, dirs, results)
+	late := slices.ContainsFunc(results, func(item client.ItemResult) bool { return errors.Is(item.Err, client.ErrTimeLimit) })
 	var lines bytes.Buffer
-	var given []*client.Lease
+	var given []*client.ItemResult
 	var keys []string
-	for _, lease := range leases {
-		if err := w.writeItem(running, &lines, lease); err != nil {
-			results = append(results, client.ItemResult{Lease: lease, Err: err})
-		} else {
-			given, keys = append(given, lease), append(keys, lease.Key())
+	for i := range results {
+		switch item := &results[i]; {
+		case item.Err != nil:
+		case late:
+			item.Err = client.RetryAfter(0, errors.New("the files of another item took all the time of the batch"))
+		default:
+			if item.Err = w.writeItem(running, &lines, dirs, item.Lease); item.Err == nil {
+				given, keys = append(given, item), append(keys, item.Lease.Key())
+			}
 		}
 	}
 	if len(given) == 0 {
-		return results
+		return
 	}
 	prefix := "[" + keys[0] + "] "
 	if len(keys) > 1 {
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
-	env := w.batchEnv(running, leases, w.urls)
+	env := append(w.batchEnv(running, leases, w.urls), dirs.Env()...)
 	answers, failure := w.runner.RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))
 	failure = w.blame(failure)
-	for _, lease := range given {
-		answer, answered := answers[lease.Key()]
+	for _, item := range given {
+		answer, answered := answers[item.Lease.Key()]
 		if answer.Ignored != "" {
 			w.display.sayLost(prefix + answer.Ignored)
 		}
@@ -103,9 +129,8 @@ func (w *workRun) workOnBatch(leases []*client.Lease) (results []client.ItemResu
 		case answered:
 			err = w.blame(answer.Err)
 		}
-		results = append(results, client.ItemResult{Lease: lease, Done: client.Done{Result: answer.Result}, Err: w.explain(lease, err)})
+		item.Done.Result, item.Err = answer.Result, w.explain(item.Lease, err)
 	}
-	return results
 }
 
 // batchContext ends when the command of a batch must be stopped: on an abort, at the time limit, or once none of its
@@ -138,7 +163,7 @@ func (w *workRun) batchContext(leases []*client.Lease) (context.Context, context
 	return ctx, func() { stop(nil) }
 }
 
-func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, lease *client.Lease) error {
+func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, dirs *job.Dirs, lease *client.Lease) error {
 	input, err := w.inputOf(ctx, lease)
 	if err != nil {
 		return err
@@ -150,6 +175,11 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, lease *client
 	}
 	for _, need := range lease.Needs() {
 		line.Needs = append(line.Needs, needField{need.GetKey(), need.GetResultRef()})
+	}
+	if lease.HasAttachments() {
+		if files := w.filesInBatch(dirs, lease); len(job.ListFiles(files.in)) > 0 {
+			line.InDir, line.OutDir = files.in, files.out
+		}
 	}
 	encoder := json.NewEncoder(to)
 	encoder.SetEscapeHTML(false)

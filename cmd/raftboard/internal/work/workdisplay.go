@@ -110,7 +110,8 @@ func (d *workDisplay) attempt(at client.Attempt) {
 			return
 		}
 	}
-	if errors.Is(at.Err, land.ErrCannotStart) && !d.a.g.Verbose { // every item of the queue would get the same line
+	warned := at.Outcome == client.AttemptPostponed && (errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs))
+	if (warned || errors.Is(at.Err, land.ErrCannotStart)) && !d.a.g.Verbose { // every item of the queue would get the same line
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -46,6 +47,10 @@ CMD and its children are stopped if the item is cancelled, or if --time-limit is
 The end of what CMD prints goes to the board, where "raftboard logs KEY" shows it. CMD can say how
 far it is with "raftboard progress", and read its prerequisites' results with "raftboard needs".
 
+CMD finds the item's files in $RAFTBOARD_IN, and those of its prerequisites' results below needs/KEY
+there. What it leaves in $RAFTBOARD_OUT is attached to the result. While the store is down, such
+items are postponed without using an attempt. Except with --git, --time-limit includes the transfers.
+
 For one coding agent on each item: raftboard work 'claims/*' --require-finish -- claude -p
 The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
 only logged, and an exit without a completion fails the attempt. The item of a trigger only reports
@@ -60,6 +65,8 @@ With --batch N, CMD runs once for up to N items. It reads a line of JSON for eac
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
 error may add "park":true or "retry_after":"30s". If CMD crashes or --time-limit is over, the answers
 that it has printed count and the other items fail. On a later attempt, an item runs alone.
+The line of an item with files has "in_dir" and "out_dir". To attach files to any other item, make
+the directory $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line.
 
 The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
 items. With --until-empty, work exits with 0 when all items are done or cancelled, and with 4 when
@@ -72,6 +79,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
+  RAFTBOARD_IN, RAFTBOARD_OUT            the directories of files, in TMPDIR; they end with the attempt
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
@@ -183,6 +191,9 @@ type workRun struct {
 	urls        *nodeURLs
 	timeLimit   time.Duration
 	loopPerItem bool
+	spareDirs   []*job.Dirs     // by slot
+	noDirs      sync.Once       // warns
+	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for that
 	claiming    context.Context // ends at the first signal
 	aborted     context.Context // ends at the second
 }
@@ -205,7 +216,9 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
 	w := &workRun{app: a, runner: runner, display: display, urls: a.urlsToFind(), timeLimit: opts.TimeLimit,
-		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted}
+		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted, spareDirs: make([]*job.Dirs, opts.Concurrency)}
+	defer sweepDirs()()
+	defer func() { removeDirs(display.sayLost, w.spareDirs...) }()
 	switch {
 	case git.Name != "":
 		err = w.workOnBranch(b, opts, git)
@@ -223,7 +236,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done client.Done, err error) {
 	w.runner.Guard.WatchLoop(lease.Loop().ID())
 	if err = w.checkLogin(); err == nil {
-		done.Result, err = w.runFor(ctx, lease)
+		done, err = w.runFor(ctx, lease)
 		done.FromStdout = err == nil
 	}
 	if w.loopPerItem {
@@ -233,7 +246,7 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 			err = stillToLog(ended, err)
 		}
 	}
-	return done, w.blame(err)
+	return done, w.blame(w.stopWithoutRoom(lease, err))
 }
 
 // forgetLoopAfter takes a loop from the guard once its last lease has ended.
@@ -276,28 +289,37 @@ func (w *workRun) inputOf(ctx context.Context, lease *client.Lease) ([]byte, err
 }
 
 // runFor runs the command for one item.
-func (w *workRun) runFor(ctx context.Context, lease *client.Lease) ([]byte, error) {
+func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.Done, err error) {
 	input, err := w.inputOf(ctx, lease)
 	if err != nil {
-		return nil, err
+		return done, err
 	}
-	env, cleanUp, err := w.childEnv(lease, w.urls, w.runner.RequireFinish, w.runner.RequireFinish)
+	dirs, release := w.takeDirs(lease.Slot())
+	defer release()
+	files := w.filesOf(dirs, lease)
+	if err := files.fetch(ctx); err != nil {
+		return done, err
+	}
+	env, cleanUp, err := w.childEnv(lease, dirs, w.urls, w.runner.RequireFinish, w.runner.RequireFinish)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
+		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
 	env, log := append(env, slotEnv(lease)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] "))
 	if w.branch != nil {
-		return nil, w.landItem(ctx, lease, input, env, log)
+		return done, w.landItem(ctx, files, input, env, log)
 	}
-	return w.runIn(ctx, lease, input, land.Place{Env: env}, log)
+	done.Result, err = w.runIn(ctx, files, input, land.Place{Env: env}, log)
+	done.Attachments, err = files.store(ctx, err)
+	return done, err
 }
 
-func (w *workRun) runIn(ctx context.Context, lease *client.Lease, input []byte, place land.Place, log job.Log) ([]byte, error) {
+func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place land.Place, log job.Log) ([]byte, error) {
+	lease := files.lease
 	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	defer stop()
 	if w.runner.Prompt {
-		input = append(promptFor(ctx, lease, input, w.runner.Instruction), place.Rules...)
+		input = append(promptFor(ctx, lease, input, w.runner.Instruction), place.Rules+files.prompt()...)
 	}
 	runner := *w.runner
 	runner.Dir = place.Dir
@@ -318,7 +340,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	case errors.Is(err, client.ErrLost):
 		return w.leaseLost(lease, "")
 	case errors.Is(err, job.ErrTooLarge):
-		return client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
+		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
+	boardpb "raftboard/fsm/pb"
 )
 
 func declareGitFlags(flags *pflag.FlagSet, git *land.Options) {
@@ -85,9 +86,16 @@ func explainStop(err error) error {
 }
 
 // landItem runs the command in a work tree, and completes the item unless it returns an error.
-func (w *workRun) landItem(ctx context.Context, lease *client.Lease, input []byte, env []string, log job.Log) error {
-	return w.branch.Attempt(ctx, land.Task{Lease: lease, Input: input, Env: env, Log: log,
+func (w *workRun) landItem(ctx context.Context, files jobFiles, input []byte, env []string, log job.Log) error {
+	return w.branch.Attempt(ctx, land.Task{Lease: files.lease, Input: input, Env: env, Log: log,
 		Run: func(ctx context.Context, place land.Place) ([]byte, error) {
-			return w.runIn(ctx, lease, input, place, log)
+			return w.runIn(ctx, files, input, place, log)
+		},
+		Files: func(ctx context.Context, offer *boardpb.Offer) ([]*boardpb.Attachment, error) {
+			if offer == nil {
+				return files.store(ctx, nil)
+			}
+			files.checkAttached(offer.Attachments)
+			return offer.Attachments, nil
 		}})
 }

@@ -1,0 +1,56 @@
+package agents
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
+)
+
+// outputs uploads the files in RAFTBOARD_OUT for bb_finish. Hosts cut a call after about a minute, so an upload
+// goes on without its call, and the next call waits for it unless the files have changed.
+type outputs struct {
+	mu      sync.Mutex
+	listed  []job.File
+	pending chan uploaded
+	stop    context.CancelFunc
+}
+
+type uploaded struct {
+	files []*boardpb.Attachment
+	err   error
+}
+
+func (o *outputs) upload(ctx context.Context, b *client.Board) ([]*boardpb.Attachment, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	dir := cli.Getenv("RAFTBOARD_OUT")
+	if has, err := job.HasOutputs(dir); !has {
+		return nil, err
+	}
+	if listed := job.ListFiles(dir); o.pending == nil || !slices.Equal(listed, o.listed) {
+		if o.stop != nil {
+			o.stop()
+		}
+		sending, stop := context.WithCancel(context.Background())
+		o.listed, o.pending, o.stop = listed, make(chan uploaded, 1), stop
+		go func(ended chan<- uploaded) {
+			files, err := b.UploadDir(sending, dir, client.TransferOptions{})
+			ended <- uploaded{files, err}
+		}(o.pending)
+	}
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case got := <-o.pending:
+		if o.pending = nil; job.CannotAttach(got.err) { // unwrapped, because the advice for an outage does not apply
+			return nil, fmt.Errorf("this cluster takes no files, so remove them or park the item: %v", got.err)
+		}
+		return got.files, got.err
+	}
+}

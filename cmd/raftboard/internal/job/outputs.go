@@ -1,0 +1,51 @@
+package job
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"raftboard/client"
+)
+
+// HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.
+func HasOutputs(dir string) (bool, error) {
+	info, err := os.Lstat(dir)
+	switch {
+	case dir == NoDir, errors.Is(err, fs.ErrNotExist):
+		return false, nil
+	case err != nil:
+		return false, err
+	case info.IsDir() && isEmpty(dir):
+		return false, nil
+	}
+	if above, err := os.Lstat(filepath.Dir(dir)); err != nil || !above.IsDir() || !info.IsDir() {
+		return false, errors.New("the directory for outputs was replaced by a link or a file; copy the files into it instead")
+	}
+	return true, nil
+}
+
+// File is anything but a directory.
+type File struct {
+	Name            string
+	Size, ChangedNs int64
+}
+
+// ListFiles lists what it can read below dir. It follows no link.
+func ListFiles(dir string) (files []File) {
+	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if name, _ := filepath.Rel(dir, path); err == nil && !info.IsDir() {
+			files = append(files, File{filepath.ToSlash(name), info.Size(), info.ModTime().UnixNano()})
+		}
+		return nil
+	})
+	return files
+}
+
+// CannotAttach tells that the cluster is not set up for files. Unlike an outage, that does not pass, so a command
+// whose item was postponed for it would run for ever.
+func CannotAttach(err error) bool {
+	refused, is := errors.AsType[*client.Error](err)
+	return errors.Is(err, client.ErrNotActive) || is && errors.Is(err, client.ErrStoreUnavailable) && refused.Result.GetField() == "not_shared"
+}
