@@ -209,7 +209,7 @@ func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
 			old = c.WaitLeader(old.Index)
 		}
 		c.WaitSame()
-		began := time.Now()
+		time.Sleep(time.Minute) // a new leader's own writes would be refused first, and start the watch early
 		old.Node.LetTransfersHang()
 		hold.Store(true)
 		if err := old.Node.Library().LeadershipTransferToServer("id-1", "id-1").Error(); err == nil {
@@ -220,8 +220,9 @@ func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
 		if !errors.As(err, &not) || !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			t.Fatalf("a write during the transfer ends with %v, expected not done", err)
 		}
+		began := time.Now() // the watch counts from the first refusal
 		c.Eventually("the leader stops itself", func() bool { return old.Died() != nil })
-		if took, least := time.Since(began), 10*time.Second+3*node.SafeTimeout; took < least || took > least+2*time.Second {
+		if took, least := time.Since(began), 10*time.Second+3*node.SafeTimeout; took < least || took > least+time.Second {
 			t.Errorf("it took %v, expected a little over the timeout of a call and three election timeouts", took)
 		}
 		saysAndHelps(t, old, "hashicorp/raft#696", "start the node again")
