@@ -73,6 +73,7 @@
 //	LOCK               flock of the running process
 //	identity.json      node id and name, cluster id and name, log store, timing
 //	backups/           scheduled backups, which package transport writes
+//	attachments/       the files of a lone node, likewise
 //	intent.json        the members of a new cluster, accepted once (only on its founders)
 //	raft/log.db        the log where identity.json says boltdb
 //	raft/wal/          the log where it says wal: package wal

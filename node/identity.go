@@ -36,6 +36,9 @@ const (
 // a mount point, or all that an operator kept.
 const BackupsDir = "backups"
 
+// attachmentsDir may be in a fresh directory too: it is copied there before a restore.
+const attachmentsDir = "attachments"
+
 // Identity is who a data directory belongs to. It is written once and then only completed.
 type Identity struct {
 	NodeID      string `json:"node_id"`
@@ -165,7 +168,7 @@ func (d *Dir) create(want Want) error {
 	}
 	for _, e := range entries {
 		// An identity without a version is a first start that was cut short.
-		if n := e.Name(); n != lockFile && n != identityFile && n != lostAndFound && n != BackupsDir && !strings.HasSuffix(n, ".tmp") {
+		if n := e.Name(); n != lockFile && n != identityFile && n != lostAndFound && n != BackupsDir && n != attachmentsDir && !strings.HasSuffix(n, ".tmp") {
 			return &DirError{Dir: d.path,
 				What: fmt.Sprintf("it has no %s but holds %q: it is not a raftboard data directory", versionFile, n),
 				Hint: fmt.Sprintf("give an empty directory with --data-dir, or, if it is one, write the missing file again: "+

@@ -76,11 +76,16 @@ func (s *Server) assembleAPI() (err error) {
 	s.service = service.New(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
 	s.watches = &watch.Hub{Member: s.member, Service: s.service, Metrics: s.metrics, Watchers: watchers, Together: together, Shared: shared}
 	s.service.Bells = s.watches
+	if err := s.assembleAttachments(); err != nil {
+		return err
+	}
 	cluster := &grpcapi.ClusterFace{Member: s.member, Auth: callers, Service: s.service, Monitor: s.monitor, Links: s.enlist.Links, Logger: logger}
 
 	s.grpcServer, s.health = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams()), health.NewServer()
-	wirepb.RegisterBoardServer(s.grpcServer, &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches,
-		Forward: s.forward, Paces: paces, Sessions: sessions, PerSession: cfg.Limits.InFlightPerSession, Metrics: s.metrics, Logger: logger})
+	boards := &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches,
+		Forward: s.forward, Paces: paces, Sessions: sessions, PerSession: cfg.Limits.InFlightPerSession, Metrics: s.metrics, Logger: logger}
+	wirepb.RegisterBoardServer(s.grpcServer, boards)
+	wirepb.RegisterAttachmentsServer(s.grpcServer, &grpcapi.AttachmentsFace{Board: boards, Attachments: s.monitor.Attachments})
 	wirepb.RegisterClusterServer(s.grpcServer, cluster)
 	wirepb.RegisterPeerServer(s.grpcServer, &grpcapi.PeerFace{Handler: s.enlist.Handler(), Member: s.member, Service: s.service,
 		Monitor: s.monitor, Metrics: s.metrics})
@@ -88,7 +93,7 @@ func (s *Server) assembleAPI() (err error) {
 	healthpb.RegisterHealthServer(s.grpcServer, s.health)
 	reflection.Register(s.grpcServer)
 	if s.httpListener != nil {
-		s.http = &httpport.Port{Member: s.member, Auth: callers, Service: s.service, Watches: s.watches, Cluster: cluster,
+		s.http = &httpport.Port{Member: s.member, Auth: callers, Service: s.service, Watches: s.watches, Cluster: cluster, Attachments: s.monitor.Attachments,
 			Paces: paces, Wire: s.wire, Metrics: s.metrics, Logger: cfg.Logger, Hosts: cfg.httpHosts(), Proxies: cfg.HTTPHosts}
 	}
 	return nil

@@ -85,6 +85,10 @@ type Config struct {
 
 	Backups Backups // that this node takes by itself
 
+	// Attachments is where the files of items are kept: a directory, or s3://BUCKET/PREFIX with the AWS variables of the
+	// environment. All nodes must see the same. "" is the folder attachments in DataDir, which serves only a lone node.
+	Attachments string
+
 	// Metrics is where the series of /metrics are registered, one registry for one server; nil is a
 	// new one, which holds this server's own and not those of the Raft library.
 	Metrics *prometheus.Registry
@@ -178,6 +182,9 @@ func (c *Config) Validate() error {
 	}
 	if err := c.Limits.Validate(); err != nil {
 		return wrong("limits", err.Error(), "raise it")
+	}
+	if _, err := c.attachmentStore(); err != nil {
+		return err
 	}
 	if err := c.Backups.validate(); err != nil {
 		return err

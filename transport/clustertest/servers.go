@@ -51,6 +51,8 @@ type Servers struct {
 	Net     *Network
 	Members []*Member
 
+	AttachmentsDir string // the store that all members share
+
 	o Options
 
 	mu    sync.Mutex
@@ -78,7 +80,7 @@ func Open(o Options) (*Servers, error) {
 	if o.Hop == 0 {
 		o.Hop = defaultHop
 	}
-	s := &Servers{Net: NewNetwork(o.Hop), o: o}
+	s := &Servers{Net: NewNetwork(o.Hop), AttachmentsDir: filepath.Join(o.Dir, "attachments"), o: o}
 	for i := range o.Nodes {
 		if _, err := s.NewMember(fmt.Sprintf("n%d", i+1)); err != nil {
 			return nil, err
@@ -158,7 +160,7 @@ func (s *Servers) config(m *Member) transport.Config {
 	cfg := transport.DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.ClusterName, cfg.Version = m.Name, m.Dir, "test", "test"
 	cfg.GRPCAddr, cfg.RaftAddr, cfg.AdminAddr = net.JoinHostPort(m.Host, grpcPort), net.JoinHostPort(m.Host, raftPort), ""
-	cfg.Auth = transport.AuthOff
+	cfg.Auth, cfg.Attachments = transport.AuthOff, s.AttachmentsDir
 	if m.Index < s.o.Nodes {
 		cfg.BootstrapExpect = s.o.Nodes
 	}

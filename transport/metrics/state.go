@@ -26,7 +26,10 @@ type Now struct {
 	CAExpires          time.Time              // of the authority behind the own certificate; zero without TLS
 	Backups            *wirepb.BackupState    // nil without a schedule
 	BackupFailures     uint64
-	RecentElections    uint32 // in the last hour
+
+	Attachments     *wirepb.AttachmentStoreState // nil while nobody uses them
+	AttachmentsLost uint64
+	RecentElections uint32 // in the last hour
 }
 
 // boardLabels is how many boards have series of their own; further ones are added up.
@@ -83,6 +86,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	}
 	o.gauge("raftboard_ready", "1 while /readyz answers 200.", oneIf(now.Ready))
 	o.backups(now.Backups, now.BackupFailures)
+	o.attachments(now.Attachments, now.AttachmentsLost)
 	if now.Node == nil {
 		return
 	}

@@ -217,7 +217,7 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 
 // Settings reads the settings of the cluster, and changes those that are named.
 func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
-	changes := request.GraceMs != nil || request.MemoryBudgetBytes != nil
+	changes := request.GraceMs != nil || request.MemoryBudgetBytes != nil || request.AttachmentGraceMs != nil
 	actor, err := f.privileged(ctx, !changes)
 	if err != nil {
 		return nil, err
@@ -229,7 +229,7 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	if changes {
 		answer := f.Service.Apply(ctx, actor, &wirepb.ApplyRequest{Command: &boardpb.Command{
 			IdempotencyKey: request.IdempotencyKey,
-			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs, MemoryBudgetBytes: request.MemoryBudgetBytes}},
+			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs, MemoryBudgetBytes: request.MemoryBudgetBytes, AttachmentGraceMs: request.AttachmentGraceMs}},
 		}})
 		if err := refusal.StatusOf(answer.Result, answer.Leader); err != nil {
 			return nil, err
@@ -239,7 +239,11 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
-	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view)}, nil
+	settings := &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view)}
+	if settings.Level >= state.Level4 {
+		settings.AttachmentGraceMs = view.AttachmentGraceMs()
+	}
+	return settings, nil
 }
 
 // Snapshot takes a snapshot of this node's state and streams it. Any node can, once it has caught up.

@@ -20,6 +20,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
@@ -60,6 +61,8 @@ type Port struct {
 	Logger  hclog.Logger
 	Hosts   []string
 	Proxies []string // those of Hosts that the operator named
+
+	Attachments *attachments.Service
 
 	gateway inprocess.Gateway
 	server  *http.Server

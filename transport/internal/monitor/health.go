@@ -119,6 +119,7 @@ func (s *Monitor) Now() metrics.Now {
 		Refused:  refused,
 		LogBytes: dirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
 		Backups: s.Backups.State(), BackupFailures: s.Backups.Failures(),
+		Attachments: s.storeForMetrics(), AttachmentsLost: s.Attachments.Lost(),
 		NameOf: func(id string) string {
 			if known := s.Member.NodeByID(id); known != nil {
 				return known.Name

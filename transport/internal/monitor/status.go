@@ -18,6 +18,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/platform"
 	"raftboard/node"
+	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/backups"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/query"
@@ -49,6 +50,8 @@ type Monitor struct {
 	Started time.Time
 	Timing  node.Timing       // as it was given
 	Backups *backups.Schedule // nil if this node takes none
+
+	Attachments *attachments.Service
 
 	AdmitsNodes bool          // this node holds the key of the authority
 	CertTTL     time.Duration // 0 unless this node renews its own certificate
@@ -111,11 +114,12 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 	} else {
 		answer.Nodes, voters = s.askMembers(ctx, own)
 		noteProgress(answer.Nodes)
+		s.Attachments.Review(ctx, answer.Nodes)
 		q := s.quorumOf(n, own, answer.Nodes)
 		answer.CanLose = uint32(q.canLose())
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(voters, answer.Nodes), q.warnings(), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
-			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes))
+			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes), storeWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes {
@@ -216,6 +220,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		AdmissionRefused: refused,
 		MemoryBytes:      s.Memory,
 		Backups:          s.Backups.State(),
+		Attachments:      s.Attachments.State(),
 	}
 	if s.AdmitsNodes { // nobody watches the end of a certificate that renews itself, so every node's status reports a failure
 		state.CertificateWarning = s.Wire.Warning()

@@ -163,6 +163,8 @@ func round(x float64) float64 { return float64(int64(x*10+0.5)) / 10 }
 func (a *app) demoNodeCommand() *cobra.Command {
 	c := a.serveCommand()
 	c.Use, c.Hidden, c.Short = "demo-node", true, "A node of a program that runs a cluster; it ends when its standard input closes"
+	// The nodes share their working directory. The parent cannot pass the flag, because it may run an older release.
+	_ = c.Flags().Lookup("attachments").Value.Set("attachments")
 	serve := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := context.WithCancel(cmd.Context())

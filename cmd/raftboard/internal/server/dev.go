@@ -42,7 +42,8 @@ without flags, unless you have logged in to a cluster; then they need --profile 
 	declareHTTP(c.Flags(), &cfg, defaultHTTPAddr+", or a free port if --grpc-addr is changed")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
 	declareMemory(c.Flags(), &cfg)
-	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level", "memory")
+	c.Flags().StringVar(&cfg.Attachments, "attachments", "", attachmentsUsage)
+	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level", "memory", "attachments")
 	return c
 }
 

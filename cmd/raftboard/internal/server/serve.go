@@ -124,6 +124,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	declareMaxFeatureLevel(fs, cfg)
 	declareMemory(fs, cfg)
 	declareBackups(fs, &cfg.Backups)
+	fs.StringVar(&cfg.Attachments, "attachments", "", attachmentsUsage)
 	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "how callers prove who they are: token needs a token or certificate, and off believes their --as")
 	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "serve TLS with this certificate; the three TLS files are reloaded when they change")
 	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the private key file of --tls-cert")
@@ -391,3 +392,5 @@ func dashboardURL(cfg transport.Config, addr string) string {
 	}
 	return scheme + net.JoinHostPort(cmp.Or(host, "localhost"), port) + "/ui/"
 }
+
+const attachmentsUsage = "keep attached files in s3://BUCKET/PREFIX, or in a directory that all nodes mount (default: the folder attachments in --data-dir, for a lone node)"

@@ -1,0 +1,29 @@
+package transport
+
+import (
+	"cmp"
+	"path/filepath"
+
+	"raftboard/transport/internal/attachments"
+	"raftboard/transport/internal/blob"
+)
+
+// assembleAttachments does not reach for the store, because one that is down must not keep a node from starting.
+func (s *Server) assembleAttachments() error {
+	store, err := s.cfg.attachmentStore()
+	if err != nil {
+		return err
+	}
+	s.monitor.Attachments = attachments.New(s.ctx, attachments.Config{Store: store, Configured: s.cfg.Attachments != "",
+		Member: s.member, Board: s.service, AskStates: s.monitor.AskStates, Logger: s.cfg.Logger.Named("attachments")})
+	return nil
+}
+
+func (c *Config) attachmentStore() (*blob.Store, error) {
+	store, err := blob.Open(cmp.Or(c.Attachments, filepath.Join(c.DataDir, "attachments")))
+	if err != nil {
+		return nil, &ConfigError{Setting: "attachments", Problem: err.Error(),
+			Hint: "give a directory or s3://BUCKET/PREFIX; the address and keys of a bucket go into AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"}
+	}
+	return store, nil
+}

@@ -1,0 +1,146 @@
+package attachments_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/clustertest"
+	wirepb "raftboard/transport/pb"
+)
+
+func TestAnUploadContinuesOnOtherNodesAndEveryRangeReadsBack(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		store := newStore(t)
+		f, data := start(t, store, store, store), content(1, 10_000_001)
+		first := f.piece(0, len(data), "", data[:300_001])
+		second := f.piece(1, len(data), first.Resume, data[300_001:700_000])
+		f.piece(2, len(data), first.Resume, content(2, 399_999)) // a late copy of the piece, with other bytes
+		stranger := *f
+		stranger.ctx = clustertest.As(t.Context(), "bob")
+		f.wantRefusal(stranger.piece(2, len(data), second.Resume, data[:1]).Failure, boardpb.Code_CODE_NOT_FOUND, "resume")
+		f.Kill(1)
+		last := f.piece(2, len(data), second.Resume, data[second.Stored:])
+		if want := fmt.Sprintf("%x", sha256.Sum256(data)); second.Stored != 700_000 || last.Attachment.GetSha256() != want {
+			t.Fatalf("after %v: %v, want the hash %s", second, last, want)
+		}
+		f.attach("facts/a", last)
+		f.wantRefusal(f.piece(0, len(data), first.Resume, data[:1]).Failure, boardpb.Code_CODE_NOT_FOUND, "resume")
+		f.want(0, "facts/a", data)
+		random := rand.New(rand.NewPCG(1, 1))
+		for _, edge := range []int{2, 256 << 10, 300_001, 700_000, 700_000 + 8<<20, len(data) - 1} {
+			for from := edge - 1; from <= edge+1; from++ {
+				length := 1 + random.IntN(600_000)
+				if got, failure := f.get(2, "facts/a", from, length); failure != nil || !bytes.Equal(got, data[from:min(from+length, len(data))]) {
+					t.Fatalf("%d bytes from %d are wrong: %v", length, from, failure)
+				}
+			}
+		}
+		f.put("facts/empty", nil)
+		f.want(2, "facts/empty", nil)
+	})
+}
+
+func TestALostFileIsNamedAndTheSameContentRepairsIt(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		f, data := start(t, newStore(t)), content(1, 600_000)
+		f.put("facts/a", data)
+		flip := func(b []byte) []byte { b[len(b)/2] ^= 1; return b }
+		for _, c := range []struct {
+			kind, problem string
+			change        func([]byte) []byte
+		}{
+			{"parts", "damaged", flip}, {"parts", "damaged", func(b []byte) []byte { return b[:len(b)-1] }}, {"parts", "missing", nil},
+			{"files", "damaged", flip}, {"files", "missing", nil},
+		} {
+			f.put("facts/a", data)
+			f.Eventually("the content is stored once", func() bool { return len(f.objects("parts")) == 1 && len(f.objects("files")) == 1 })
+			f.want(0, "facts/a@1", data)
+			if name := f.objects(c.kind)[0]; c.change == nil {
+				noError(f.store.Remove(f.ctx, name))
+			} else {
+				noError(f.store.Put(f.ctx, name, c.change(must(f.store.Get(f.ctx, name)))))
+			}
+			got, failure := f.get(0, "facts/a@1", 0, 0)
+			f.wantRefusal(failure, boardpb.Code_CODE_ATTACHMENT_LOST, c.problem)
+			if !bytes.HasPrefix(data, got) || !strings.Contains(failure.Message, `"a.bin" of facts/a@1`) {
+				t.Errorf("%s %s: wrong bytes were sent, or the file is not named: %v", c.kind, c.problem, failure)
+			}
+			if problems := f.check(&wirepb.CheckAttachmentsRequest{Verify: true}); !strings.Contains(problems, "facts/a@1 "+c.problem) {
+				t.Errorf("%s %s: the check says %q", c.kind, c.problem, problems)
+			}
+		}
+	})
+}
+
+func TestNodesThatDoNotShareAStoreRefuseFiles(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		store := newStore(t)
+		f := start(t, store, store, "")
+		for _, next := range []string{newStore(t), store} {
+			f.Eventually("the status warns", func() bool { return f.warns("do not share a store") })
+			for node := range 3 {
+				f.wantRefusal(f.piece(node, 1, "", []byte("x")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "not_shared")
+			}
+			f.stores[2] = next
+			f.restart(2)
+		}
+		f.Eventually("the warning goes", func() bool { return !f.warns("store") })
+		f.Eventually("a file is taken", func() bool { return f.piece(0, 1, "", []byte("x")).Failure == nil })
+	})
+}
+
+func TestAnEmptyStoreIsNoLossOfFilesUntilAnOperatorSaysSo(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		f := start(t, newStore(t))
+		f.put("facts/a", []byte("a"))
+		f.stores[0] = newStore(t)
+		f.restart(0)
+		_, failure := f.get(0, "facts/a", 0, 0)
+		f.wantRefusal(failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "wrong_store")
+		f.wantRefusal(f.piece(0, 1, "", []byte("b")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "wrong_store")
+		f.Eventually("the status warns", func() bool { return f.warns("--accept-store") })
+		if problems := f.check(&wirepb.CheckAttachmentsRequest{AcceptStore: true}); problems != "facts/a@1 missing" {
+			t.Errorf("the check says %q", problems)
+		}
+		f.Eventually("the warning goes", func() bool { return !f.warns("store") })
+		f.put("facts/b", []byte("b"))
+	})
+}
+
+func TestAnIdleClusterDeletesWhatNoBoardHasAfterTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t, t.TempDir())
+		wantParts := func(after time.Duration, want int) {
+			t.Helper()
+			time.Sleep(after)
+			if parts, files := f.objects("parts"), f.objects("files"); len(parts) != want || len(files) != want {
+				t.Fatalf("the store has %v and %v, want %d of each", parts, files, want)
+			}
+		}
+		deleteBoard := func(name string) {
+			f.apply(&boardpb.Command{Op: &boardpb.Command_BoardDelete{BoardDelete: &boardpb.BoardDelete{Name: name}}})
+		}
+		f.apply(&boardpb.Command{Op: &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{AttachmentGraceMs: new(int64(60_000))}}})
+		for range 2 { // the same content comes back after its deletion
+			f.put("facts/a", []byte("kept"))
+			f.want(0, "facts/a", []byte("kept"))
+			f.piece(0, 5, "", []byte("never"))
+			abandoned := f.piece(0, 8, "", []byte("half"))
+			f.apply(&boardpb.Command{Op: &boardpb.Command_BoardFork{BoardFork: &boardpb.BoardFork{From: "default", Name: "fork"}}})
+			deleteBoard("default")
+			wantParts(2*time.Minute, 1)
+			f.wantRefusal(f.piece(0, 8, abandoned.Resume, []byte("rest")).Failure, boardpb.Code_CODE_NOT_FOUND, "resume")
+			deleteBoard("fork")
+			wantParts(59*time.Second, 1)
+			wantParts(6*time.Second, 0)
+		}
+	})
+}

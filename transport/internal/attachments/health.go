@@ -1,0 +1,295 @@
+package attachments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/internal/blob"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	goodFor      = 5 * time.Second        // a test that has passed is not repeated so soon
+	statusWait   = 300 * time.Millisecond // after this, a status shows the last result of a test
+	failureShown = 10 * time.Minute       // a failed upload stays in the status so long, unless one succeeds
+	markerText   = "This directory holds the attachments of a raftboard cluster.\n"
+)
+
+var (
+	errWrongStore = errors.New("it does not have this cluster's files")
+	errNotShared  = errors.New("the nodes do not share a store for attachments")
+)
+
+// health is what a node knows of its store. It is tested only when somebody asks, so an idle cluster sends nothing.
+type health struct {
+	own, shared cachedTest
+	proof       string
+	proved      atomic.Bool // the last probe has written the proof
+	sharers     sync.Map    // the ids of the nodes whose proofs this one has found
+	failure     atomic.Pointer[uploadFailure]
+}
+
+// uploadFailure is kept because a store that refuses files may still take the few bytes of a probe.
+type uploadFailure struct {
+	err error
+	at  time.Time
+}
+
+// cachedTest runs a test for one caller at a time, and lets the others share its result.
+type cachedTest struct {
+	run func() error
+
+	mu     sync.Mutex
+	done   chan struct{} // of the newest run
+	err    error
+	passed time.Time
+}
+
+// start runs the test unless it is running or has passed lately. The channel is closed when the result is there.
+func (c *cachedTest) start() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.done == nil || concurrent.Closed(c.done) && time.Since(c.passed) >= goodFor {
+		done := make(chan struct{})
+		c.done = done
+		go func() { c.set(c.run()); close(done) }()
+	}
+	return c.done
+}
+
+func (c *cachedTest) set(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err, c.passed = err, time.Now(); err != nil {
+		c.passed = time.Time{}
+	}
+}
+
+func (c *cachedTest) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.passed = time.Time{}
+}
+
+func (c *cachedTest) last() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}
+
+// result waits for the test. If it has failed before, a store that still hangs holds the caller up only briefly.
+func (c *cachedTest) result(ctx context.Context) error {
+	var impatient <-chan time.Time
+	if c.last() != nil {
+		impatient = time.After(time.Second)
+	}
+	select {
+	case <-c.start():
+	case <-impatient:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return c.last()
+}
+
+func (s *Service) markerName() string         { return path.Join(s.clusterID(), "store") }
+func (s *Service) proofName(id string) string { return path.Join(s.clusterID(), "nodes", id) }
+
+// findMarker returns errWrongStore if the marker is missing although the cluster has stored files.
+func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool, _ error) {
+	if _, err := s.Store.Get(ctx, s.markerName()); !errors.Is(err, blob.ErrMissing) {
+		return err == nil, err
+	}
+	own := s.clusterID()
+	for f := range view.StoredFiles() {
+		if f.Owner == own {
+			return false, errWrongStore
+		}
+	}
+	return false, nil
+}
+
+func (s *Service) probe(ctx context.Context) error {
+	_, err := s.findMarker(ctx, s.node().View())
+	if err == nil {
+		err = s.Store.Put(ctx, s.proofName(s.Member.Self.Id), []byte(s.proof))
+	}
+	s.proved.Store(err == nil)
+	if failedBefore := s.own.last() != nil; err != nil && !failedBefore && ctx.Err() == nil {
+		s.Logger.Error("the store cannot be used", "store", s.Store.Location, "error", err)
+	} else if err == nil && failedBefore {
+		s.Logger.Info("the store works again", "store", s.Store.Location)
+	}
+	return err
+}
+
+func (s *Service) askAndCompare(ctx context.Context) error {
+	var ids []string
+	for _, n := range s.node().View().Cluster().Nodes {
+		if !n.Removed {
+			ids = append(ids, n.Id)
+		}
+	}
+	return s.compare(ctx, s.AskStates(ctx, ids))
+}
+
+// compare returns nil if a majority of the voters has proved that it sees this store, and no node has shown another.
+func (s *Service) compare(ctx context.Context, nodes []*wirepb.NodeState) error {
+	for _, n := range nodes {
+		store := n.Attachments
+		if store != nil && !store.Configured && len(nodes) > 1 {
+			return fmt.Errorf("%w: node %s runs without --attachments", errNotShared, n.Name)
+		}
+		if n.Id == s.Member.Self.Id || store.GetProof() == "" {
+			continue
+		}
+		found, err := s.Store.Get(ctx, s.proofName(n.Id))
+		if err != nil && !errors.Is(err, blob.ErrMissing) {
+			return err
+		}
+		if string(found) != store.Proof {
+			s.sharers.Delete(n.Id)
+			return fmt.Errorf("%w: node %s does not find in %s what node %s wrote to %s", errNotShared, s.Member.Self.Name, s.Store.Location, n.Name, store.Location)
+		}
+		s.sharers.Store(n.Id, true)
+	}
+	voters := s.node().Status().Voters
+	var unproved []string
+	for _, id := range voters {
+		if _, shares := s.sharers.Load(id); !shares && id != s.Member.Self.Id {
+			unproved = append(unproved, s.Member.NodeByID(id).GetName())
+		}
+	}
+	if 2*len(unproved) >= len(voters) {
+		return refuse(refusal.NotDone("these nodes have not yet proved that they see the store of attachments: "+strings.Join(unproved, ", "),
+			"repeat it; the cluster's status says what keeps them from it"))
+	}
+	return nil
+}
+
+// prepareWrite returns nil if this node may put files into its store. The view must be fresh.
+func (s *Service) prepareWrite(ctx context.Context, view *state.View) error {
+	if err := s.own.result(ctx); err != nil {
+		return err
+	}
+	marked, err := s.findMarker(ctx, view)
+	if err == nil {
+		err = s.shared.result(ctx)
+	}
+	if err == nil && !marked {
+		err = s.Store.Put(ctx, s.markerName(), []byte(markerText))
+	}
+	return err
+}
+
+func (s *Service) storeRefusal(err error) *boardpb.Result {
+	r := refusal.New(boardpb.Code_CODE_STORE_UNAVAILABLE,
+		fmt.Sprintf("node %s cannot use the store of attachments at %s: %s", s.Member.Self.Name, s.Store.Location, refusal.Clip(err.Error(), 400)), "")
+	r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, 1000
+	switch {
+	case errors.Is(err, errNotShared):
+		r.Field, r.Message = "not_shared", err.Error()
+		r.Hint = "an operator must start every node with the same --attachments s3://BUCKET/PREFIX, or a directory that all of them mount (docs/attachments.md)"
+	case errors.Is(err, errWrongStore):
+		r.Field = "wrong_store"
+		r.Hint = "an operator must name the earlier store in --attachments, or mount or copy it there; if it is lost, `raftboard attachments check --accept-store` goes on without it"
+	case errors.Is(err, blob.ErrFull):
+		r.Field, r.Hint = "full", "an operator must give the store more room, or purge items and lower `raftboard node settings --attachment-grace`"
+	case s.Store.IsDirectory():
+		r.Field, r.Hint = "down", "try again later; an operator must check that the directory is mounted, and that the node's user may write to it"
+	default:
+		r.Field, r.Hint = "down", "try again later; an operator must check the store, its room, the bucket and the node's AWS variables"
+	}
+	return r
+}
+
+// InUse tells whether the store matters: somebody has named one, or has tried to store files.
+func (s *Service) InUse() bool {
+	if s == nil || s.node() == nil {
+		return false
+	}
+	files, _ := s.node().View().StoredTotals()
+	return s.Configured || files > 0 || s.own.last() != nil || s.recentFailure() != nil
+}
+
+func (s *Service) recentFailure() error {
+	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureShown {
+		return f.err
+	}
+	return nil
+}
+
+// State is this node's view of its store. It asks no other node.
+func (s *Service) State() *wirepb.AttachmentStoreState {
+	if s == nil || s.node() == nil {
+		return nil
+	}
+	shown := &wirepb.AttachmentStoreState{Location: s.Store.Location, Configured: s.Configured}
+	shown.Files, shown.Bytes = s.node().View().StoredTotals()
+	if !s.InUse() {
+		return shown
+	}
+	select {
+	case <-s.own.start():
+	case <-time.After(statusWait):
+	}
+	if s.proved.Load() {
+		shown.Proof = s.proof
+	}
+	apart := s.shared.last()
+	if !errors.Is(apart, errNotShared) {
+		apart = nil
+	}
+	if err := cmp.Or(s.own.last(), apart, s.recentFailure()); err != nil {
+		r := s.storeRefusal(err)
+		shown.Problem, shown.Detail = r.Field, r.Message+"; "+r.Hint
+	}
+	return shown
+}
+
+// Recheck compares the nodes' stores in the background, for the next State.
+func (s *Service) Recheck() {
+	if s.InUse() {
+		s.shared.start()
+	}
+}
+
+// Review compares the stores in the rows of a status, and updates the rows. What another node says of the sharing may be
+// out of date, so this node's result replaces it.
+func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
+	if s == nil || s.own.last() != nil {
+		return
+	}
+	inUse := s.InUse()
+	for _, n := range nodes {
+		inUse = inUse || n.Attachments.GetConfigured()
+	}
+	if !inUse {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*statusWait)
+	defer cancel()
+	var problem, detail string
+	if err := s.compare(ctx, nodes); errors.Is(err, errNotShared) {
+		r := s.storeRefusal(err)
+		problem, detail = r.Field, r.Message+"; "+r.Hint
+	} else if err != nil {
+		return
+	}
+	for _, n := range nodes {
+		if store := n.Attachments; store != nil && (store.Problem == "" || store.Problem == "not_shared") {
+			store.Problem, store.Detail = problem, detail
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package attachments
+
+import (
+	"context"
+	"encoding"
+	"fmt"
+	"io"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/internal/units"
+	"raftboard/transport/internal/blob"
+)
+
+const (
+	partsAtOnce     = 3        // that wait for the store to confirm them, while the next one arrives
+	checkpointBytes = 64 << 20 // an upload that moves to another node repeats at most this, or about a second of work
+	// Together these bound a manifest.
+	minParts, smallPieceBytes = 1000, 64 << 10
+)
+
+// writeParts returns when so many more bytes are durable. Unless they end the file, a checkpoint covers them.
+func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(1 + partsAtOnce)
+	group.Go(func() error {
+		buffer, last := make([]byte, min(length, blockBytes)), u.received+length
+		earlier := make(chan struct{}) // closed when all earlier parts are durable
+		close(earlier)
+		var checkpointAt time.Time
+		for u.received < last {
+			w, err := u.writePart(ctx, body, buffer, min(last-u.received, partBytes))
+			if err != nil {
+				return err
+			}
+			m, end, before, done := manifest{Parts: u.parts}, u.received, earlier, make(chan struct{})
+			if m.HashState, err = u.hash.(encoding.BinaryMarshaler).MarshalBinary(); err != nil {
+				return err
+			}
+			earlier = done
+			group.Go(func() error {
+				select {
+				case <-before:
+				case <-ctx.Done():
+					return context.Cause(ctx)
+				}
+				err := w.Wait(ctx)
+				if err == nil && end < u.record.Size && (end == last || end-u.stored >= checkpointBytes || time.Since(checkpointAt) >= time.Second) {
+					checkpointAt, err = time.Now(), u.putCheckpoint(ctx, m)
+				}
+				if err == nil {
+					close(done)
+				}
+				return err
+			})
+		}
+		return nil
+	})
+	return group.Wait()
+}
+
+// writePart passes bytes on as they come, because a store drops a request that stays silent for long.
+func (u *upload) writePart(ctx context.Context, body io.Reader, buffer []byte, size uint64) (*blob.Writer, error) {
+	p := part{Name: fmt.Sprintf("%013d-%.16s", u.received, randomID()), Size: size, Blocks: make([]uint32, (size+blockBytes-1)/blockBytes)}
+	w := u.s.Store.Create(ctx, u.at.part(p.Name), int64(size))
+	for at := uint64(0); at < size; {
+		if at%(4*blockBytes) == 0 {
+			if err := u.s.spareTheLog(0); err != nil {
+				return nil, err
+			}
+		}
+		n, err := io.ReadAtLeast(body, buffer[:min(size-at, blockBytes-at%blockBytes)], 1)
+		if err != nil {
+			return nil, brokeOff(fmt.Errorf("only %d of %d bytes have come: %w", u.received, u.record.Size, err))
+		}
+		if err := w.Write(ctx, buffer[:n]); err != nil {
+			return nil, err
+		}
+		u.change(func() { u.received += uint64(n) })
+		if err := u.report(); err != nil {
+			return nil, err
+		}
+		u.hash.Write(buffer[:n])
+		p.Blocks[at/blockBytes] = blockChecksum(p.Blocks[at/blockBytes], buffer[:n])
+		at += uint64(n)
+	}
+	u.parts = append(u.parts, p)
+	return w, nil
+}
+
+func (u *upload) putCheckpoint(ctx context.Context, m manifest) error {
+	id := randomID()
+	m.Previous = u.checkpoint
+	err := u.s.putManifest(ctx, u.at.part(checkpointPrefix+id), m)
+	if err == nil {
+		u.change(func() { u.checkpoint, u.stored = id, m.size() })
+	}
+	return err
+}
+
+// checkRoom refuses a file that is known not to fit, before it is sent.
+func (s *Service) checkRoom(ctx context.Context, size uint64) error {
+	if !s.Configured {
+		return s.spareTheLog(size)
+	}
+	return s.Store.CheckRoom(ctx, size)
+}
+
+// spareTheLog keeps files from filling the disk of the Raft log, which would stop the node.
+func (s *Service) spareTheLog(size uint64) error {
+	if !s.Store.IsDirectory() {
+		return nil
+	}
+	if free, required, known := s.node().Space(); known && free < 2*required+size {
+		return fmt.Errorf("%w: the node's disk has %s free, of which it keeps %s for its log", blob.ErrFull, units.Size(free), units.Size(2*required))
+	}
+	return nil
+}

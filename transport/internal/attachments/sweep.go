@@ -1,0 +1,167 @@
+package attachments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
+)
+
+const (
+	sweepPause     = time.Second // the least
+	sweepRestRatio = 50          // a sweep reads the record of every file, so it rests so many times as long
+	retryPause     = 10 * time.Second
+	missingPause   = time.Hour // before the leader looks again for restored files that it did not find
+	sweepBatch     = 256
+)
+
+// Run does the leader's work until ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	if s.Configured {
+		s.own.start() // a mistake in the settings shows in the log at once
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { s.copyLoop(ctx) })
+	running.Go(func() {
+		s.whileLeading(ctx, "delete files", func(view *state.View) (time.Duration, error) { return 0, s.deleteDiscarded(ctx, view) })
+	})
+
+	var applied uint64
+	var seenAt time.Time
+	s.whileLeading(ctx, "look for unused files", func(view *state.View) (time.Duration, error) {
+		if view.Applied() != applied {
+			applied, seenAt = view.Applied(), time.Now()
+		}
+		// An idle cluster writes no ticks. This estimate only decides when to ask; the state machine has the true time.
+		began, now := time.Now(), view.T()+time.Since(seenAt).Milliseconds()
+		sweeps, due := board.PlanSweep(view, now)
+		rest := sweepRestRatio * time.Since(began)
+		err := errors.Join(s.proposeSweeps(ctx, sweeps...), concurrent.Sleep(ctx, rest))
+		if due == 0 {
+			return 0, err
+		}
+		return time.Duration(max(due-now, 1)) * time.Millisecond, err
+	})
+}
+
+// whileLeading calls work on the leader: when the state has changed, and after the time that it returns, unless that is 0.
+func (s *Service) whileLeading(ctx context.Context, what string, work func(*state.View) (time.Duration, error)) {
+	for n, failing := s.node(), false; concurrent.Sleep(ctx, sweepPause) == nil; {
+		changed, leaderChanged := n.Changed(), n.LeaderChanged()
+		var due <-chan time.Time
+		if !n.IsLeader() {
+			changed = nil
+		} else if wait, err := work(n.View()); err != nil {
+			if !failing && ctx.Err() == nil && refusalIn(err).GetCode() != boardpb.Code_CODE_UNAVAILABLE {
+				s.Logger.Warn("the leader cannot "+what+", and keeps trying", "error", err)
+			}
+			failing, changed, due = true, nil, time.After(retryPause)
+		} else if failing = false; wait > 0 {
+			due = time.After(wait)
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-leaderChanged:
+		case <-due:
+		}
+	}
+}
+
+func (s *Service) proposeSweeps(ctx context.Context, sweeps ...*boardpb.AttachmentSweep) error {
+	for _, sweep := range sweeps {
+		if _, err := s.propose(ctx, &boardpb.Command{Op: &boardpb.Command_AttachmentSweep{AttachmentSweep: sweep}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sweepNow makes the boards' totals exact. Callers that come together share one sweep.
+func (s *Service) sweepNow(ctx context.Context) error {
+	s.sweeping.expire()
+	return s.sweeping.result(ctx)
+}
+
+func (s *Service) sweepOnce(ctx context.Context) error {
+	view, err := s.freshView(ctx)
+	if err != nil {
+		return err
+	}
+	sweeps, _ := board.PlanSweep(view, view.T())
+	return s.proposeSweeps(ctx, sweeps...)
+}
+
+func (s *Service) deleteDiscarded(ctx context.Context, view *state.View) error {
+	discarded := slices.DeleteFunc(slices.Collect(view.Uploads()), func(u *boardpb.Upload) bool { return !u.Discarded })
+	var failed error
+	for batch := range slices.Chunk(discarded, sweepBatch) {
+		// In the wrong store, every deletion would seem to work, and the bytes would stay for ever.
+		if found, err := s.findMarker(ctx, view); !found && slices.ContainsFunc(batch, func(u *boardpb.Upload) bool { return u.Owner == s.clusterID() }) {
+			return cmp.Or(err, errWrongStore)
+		}
+		errs := make([]error, len(batch))
+		_ = concurrent.Each(len(batch), callsAtOnce, func(i int) error { // one that cannot be deleted must not keep the others
+			errs[i] = s.removeUpload(ctx, place{batch[i].Owner, batch[i].Id}, batch[i].Sha256)
+			return nil
+		})
+		sweep := &boardpb.AttachmentSweep{}
+		for i, u := range batch {
+			if failed = cmp.Or(failed, errs[i]); errs[i] == nil {
+				sweep.Deleted = append(sweep.Deleted, u.Id)
+			}
+		}
+		if len(sweep.Deleted) == 0 {
+			break
+		}
+		if err := s.proposeSweeps(ctx, sweep); err != nil {
+			return err
+		}
+	}
+	return failed
+}
+
+// copyLoop copies the files of restored boards, and those from before a recovery, under this cluster's prefix.
+func (s *Service) copyLoop(ctx context.Context) {
+	var lookedAt [2]uint64
+	var again time.Time
+	s.whileLeading(ctx, "copy restored files", func(view *state.View) (time.Duration, error) {
+		if now := [2]uint64{view.Term(), view.Cluster().Restores}; now != lookedAt || !again.IsZero() && !time.Now().Before(again) {
+			missing, err := s.copyRestored(ctx, view)
+			if err != nil {
+				return 0, err
+			}
+			if lookedAt, again = now, (time.Time{}); missing > 0 {
+				s.Logger.Error("the store lacks files of restored boards", "files", missing, "hint", "`raftboard attachments check` names them")
+				again = time.Now().Add(missingPause)
+			}
+		}
+		return max(time.Until(again), 0), nil
+	})
+}
+
+func (s *Service) copyRestored(ctx context.Context, view *state.View) (missing int, _ error) {
+	// A check goes forwards, so the two copy few files twice.
+	for _, file := range slices.Backward(distinctFiles(view, view.BoardNames())) {
+		if !s.node().IsLeader() {
+			break
+		}
+		if s.node().View().StoredFile(file.Sha256).GetOwner() == s.clusterID() {
+			continue
+		}
+		if err := s.copyHere(ctx, file); isLost(err) {
+			missing++
+		} else if err != nil {
+			return 0, err
+		}
+	}
+	return missing, nil
+}

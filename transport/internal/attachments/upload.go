@@ -1,0 +1,288 @@
+package attachments
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/attachname"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/internal/blob"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const cleanupWait = 3 * time.Second // after a failed upload; the sweep does what is left
+
+// upload is one stream's share of an upload.
+type upload struct {
+	s      *Service
+	record *boardpb.UploadBegin
+	at     place
+	hash   hash.Hash
+	sum    string // once all bytes are there
+	parts  []part
+	report func() error // tells the caller how far it is
+
+	mu         sync.Mutex
+	accepted   bool
+	checkpoint string
+	stored     uint64 // up to the checkpoint
+	received   uint64
+	file       *boardpb.Attachment
+}
+
+func (s *Service) newUpload(boardName, principal string, size uint64) *upload {
+	at := place{s.clusterID(), randomID()}
+	return &upload{s: s, at: at, hash: sha256.New(), report: func() error { return nil },
+		record: &boardpb.UploadBegin{Id: at.upload, Owner: at.owner, Board: boardName, Principal: principal, Size: size}}
+}
+
+func (u *upload) change(do func()) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	do()
+}
+
+func (u *upload) progress() *wirepb.UploadResponse {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	r := &wirepb.UploadResponse{Accepted: u.accepted, Stored: u.stored, Received: u.received, Attachment: u.file}
+	if u.checkpoint != "" {
+		r.Resume = u.at.upload + "." + u.checkpoint
+	}
+	return r
+}
+
+// Upload stores a file, or a piece of one.
+func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirepb.UploadStart, body io.Reader, send func(*wirepb.UploadResponse) error) *boardpb.Result {
+	if err := attachname.Check(start.GetName()); err != nil {
+		return refusal.BadField("name", err.Error(), "give the file another name")
+	}
+	if where := board.UnknownIn(start); where != "" {
+		return refusal.NewerCaller(where)
+	}
+	u := s.newUpload(start.Board, actor.Principal, start.Size)
+	return serve(ctx, s, actor, send, u.progress, func(ctx context.Context, send func(func() *wirepb.UploadResponse) error) error {
+		u.report = func() error { return send(u.progress) }
+		view, err := s.freshView(ctx)
+		if err != nil {
+			return err
+		}
+		if refused := board.MayUpload(view, actor, start.Board, start.Incarnation); refused != nil {
+			return refuse(refused)
+		}
+		err = u.run(ctx, view, start, body)
+		if r := refusalIn(err); r.GetCode() == boardpb.Code_CODE_TOO_LARGE || r.GetCode() == boardpb.Code_CODE_LIMIT_ATTACHMENTS {
+			r = proto.CloneOf(r)
+			r.Message = fmt.Sprintf("%q: %s", start.Name, r.Message)
+			return refuse(r)
+		}
+		return err
+	})
+}
+
+func (u *upload) run(ctx context.Context, view *state.View, start *wirepb.UploadStart, body io.Reader) error {
+	err := u.s.prepareWrite(ctx, view)
+	if errors.Is(err, errNotShared) && !u.s.Configured { // otherwise the status would not say why workers stall
+		u.s.failure.Store(&uploadFailure{err, time.Now()})
+	}
+	if err == nil && start.Resume != "" {
+		err = u.resume(ctx, view, start.Resume)
+	}
+	if err != nil {
+		return err
+	}
+	left := start.Size - u.stored
+	if start.Length > left {
+		return refuse(refusal.BadField("length", fmt.Sprintf("the piece has %d bytes, and only %d of the file are left", start.Length, left), "state the size of the whole file"))
+	}
+	if start.Resume == "" {
+		if err := u.begin(ctx); err != nil {
+			return err
+		}
+	}
+	if err := u.store(ctx, start.Name, body, cmp.Or(start.Length, left)); err != nil {
+		if refusalIn(err) == nil && ctx.Err() == nil {
+			u.s.failure.Store(&uploadFailure{err, time.Now()})
+		}
+		u.cleanUp(ctx, err)
+		return err
+	}
+	u.s.failure.Store(nil)
+	return u.report()
+}
+
+func (u *upload) begin(ctx context.Context) error {
+	command := &boardpb.Command{Op: &boardpb.Command_UploadBegin{UploadBegin: u.record}}
+	r, err := u.s.propose(ctx, command)
+	if r.Code != boardpb.Code_CODE_LIMIT_ATTACHMENTS {
+		return err
+	}
+	// The files of a purge that has just run count until the next sweep.
+	if err := u.s.sweepNow(ctx); err != nil {
+		return err
+	}
+	_, err = u.s.propose(ctx, command)
+	return err
+}
+
+func uploadGone() error {
+	r := refusal.New(boardpb.Code_CODE_NOT_FOUND, "this upload cannot be continued: it has ended, or was left alone for too long", "upload the file from its start")
+	r.Field = "resume"
+	return refuse(r)
+}
+
+func (u *upload) resume(ctx context.Context, view *state.View, token string) error {
+	id, checkpoint, _ := strings.Cut(token, ".")
+	known, own := view.Upload(id), u.record
+	if known == nil || !isID(checkpoint) || known.Owner != own.Owner || known.Board != own.Board || known.Principal != own.Principal || known.Size != own.Size {
+		return uploadGone()
+	}
+	u.change(func() { u.at.upload, own.Id = id, id })
+	m, err := u.s.getManifest(ctx, u.at.part(checkpointPrefix+checkpoint))
+	if isLost(err) || err == nil && u.hash.(encoding.BinaryUnmarshaler).UnmarshalBinary(m.HashState) != nil {
+		return uploadGone()
+	} else if err != nil {
+		return err
+	}
+	if len(m.Parts) > minParts+int(m.size()/smallPieceBytes) {
+		return refuse(refusal.BadField("length", "the upload has too many small pieces", "upload the file in pieces of at least 64 KiB"))
+	}
+	u.change(func() { u.parts, u.checkpoint, u.stored, u.received = m.Parts, checkpoint, m.size(), m.size() })
+	if isID(m.Previous) {
+		if err := u.s.Store.Remove(ctx, u.at.part(checkpointPrefix+m.Previous)); err != nil {
+			return err
+		}
+	}
+	return u.renew(ctx, "")
+}
+
+func (u *upload) renew(ctx context.Context, sum string) error {
+	renewal := proto.CloneOf(u.record)
+	renewal.Renew, renewal.Sha256 = true, sum
+	_, err := u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadBegin{UploadBegin: renewal}})
+	return err
+}
+
+func (u *upload) propose(ctx context.Context, c *boardpb.Command) (*boardpb.Result, error) {
+	r, err := u.s.propose(ctx, c)
+	if r.Code == boardpb.Code_CODE_NOT_FOUND {
+		return nil, uploadGone()
+	}
+	return r, err
+}
+
+// renewalLoop keeps the sweep from taking the upload for abandoned. If a renewal is refused, so is the end.
+func (u *upload) renewalLoop(ctx context.Context) {
+	for concurrent.Sleep(ctx, 6*time.Second) == nil {
+		_ = u.renew(ctx, "")
+	}
+}
+
+// store takes so many bytes of the body, and makes a file of the upload if they are its last.
+func (u *upload) store(ctx context.Context, name string, body io.Reader, length uint64) error {
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	renewing.Go(func() { u.renewalLoop(ctx) })
+	if err := u.s.checkRoom(ctx, u.record.Size-u.stored); err != nil {
+		return err
+	}
+	u.change(func() { u.accepted = true })
+	if err := u.report(); err != nil {
+		return err
+	}
+	if err := u.writeParts(ctx, body, length); err != nil || u.received < u.record.Size {
+		return err
+	}
+	u.sum = hex.EncodeToString(u.hash.Sum(nil))
+	return u.finish(ctx, &boardpb.Attachment{Name: name, Size: u.record.Size, Sha256: u.sum})
+}
+
+func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
+	s := u.s
+	if err := u.renew(ctx, u.sum); err != nil { // so that a sweep finds the manifest, should this node die now
+		return err
+	}
+	if err := s.putManifest(ctx, u.at.manifest(u.sum), manifest{Parts: u.parts}); err != nil {
+		return err
+	}
+	// A mount that went away meanwhile has left the parts in two places.
+	if _, err := s.Store.Get(ctx, s.markerName()); errors.Is(err, blob.ErrMissing) {
+		return errWrongStore
+	} else if err != nil {
+		return err
+	}
+	if err := s.findParts(ctx, u.at, u.parts); isLost(err) {
+		return uploadGone()
+	} else if err != nil {
+		return err
+	}
+	end := &boardpb.UploadEnd{Id: u.at.upload, Sha256: u.sum, Ticket: randomID()}
+	older := s.node().View().StoredFile(u.sum)
+	if older != nil && older.Upload != u.at.upload {
+		if older.Owner != u.at.owner {
+			end.Replaces = older.Upload
+		} else if err := s.verify(ctx, placeOf(older), file); isLost(err) {
+			end.Replaces = older.Upload
+		} else if err != nil {
+			return err
+		}
+	}
+	r, err := u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadEnd{UploadEnd: end}})
+	if err != nil {
+		return err
+	}
+	if file.Ticket = r.Attachments[0].Ticket; file.Ticket != end.Ticket {
+		u.removeIfDiscarded(ctx)
+	}
+	if u.checkpoint != "" {
+		_ = s.removeParts(ctx, u.at, checkpointPrefix) // at the latest, they go with the file
+	}
+	u.change(func() { u.file, u.stored, u.checkpoint = file, file.Size, "" })
+	return nil
+}
+
+// cleanUp gives back the room of a failed upload, unless its caller may continue it.
+func (u *upload) cleanUp(ctx context.Context, cause error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupWait)
+	defer cancel()
+	if u.checkpoint == "" || u.record.Board == "" || errors.Is(cause, blob.ErrFull) {
+		_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadEnd{UploadEnd: &boardpb.UploadEnd{Id: u.at.upload}}})
+	}
+	u.removeIfDiscarded(ctx)
+}
+
+// removeIfDiscarded also covers an upload that a sweep has forgotten while this node went on writing.
+func (u *upload) removeIfDiscarded(ctx context.Context) {
+	view, err := u.s.freshView(ctx)
+	if err != nil {
+		return
+	}
+	if known := view.Upload(u.at.upload); known == nil {
+		for f := range view.StoredFiles() {
+			if f.Upload == u.at.upload {
+				return
+			}
+		}
+	} else if !known.Discarded {
+		return
+	}
+	_ = u.s.removeUpload(ctx, u.at, u.sum) // the sweep tries again
+}

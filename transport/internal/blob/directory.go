@@ -1,0 +1,118 @@
+package blob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
+)
+
+type directory struct {
+	root string
+	seen atomic.Bool
+}
+
+func (d *directory) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
+
+// checkRoot tells a store that has gone, as with its mount, from one that nothing was written to yet.
+func (d *directory) checkRoot() error {
+	_, err := os.Stat(d.root)
+	if err == nil {
+		d.seen.Store(true)
+	} else if errors.Is(err, fs.ErrNotExist) && !d.seen.Load() {
+		return nil
+	}
+	return err
+}
+
+func (d *directory) put(_ context.Context, name string, size int64, data io.Reader) (err error) {
+	path, begun := d.path(name), false
+	file := platform.WholeFile{Path: path, Fill: func(f *os.File) error {
+		begun = true
+		d.seen.Store(true)
+		_, err := io.CopyBuffer(struct{ io.Writer }{f}, data, make([]byte, min(size+1, 256<<10)))
+		return err
+	}}
+	for range 3 { // a removal elsewhere may take the empty directory away again
+		if err = d.checkRoot(); err != nil {
+			return err
+		}
+		if err = platform.MakeDirs(filepath.Dir(path), 0o700); err == nil {
+			err = file.Write()
+		}
+		if begun || !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	if err != nil {
+		d.removeEmptyParent(name)
+	}
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return fmt.Errorf("%w on its volume", ErrFull)
+	}
+	return err
+}
+
+func (d *directory) get(_ context.Context, name string, offset int64) (io.ReadCloser, error) {
+	f, err := os.Open(d.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = d.checkRoot(); err == nil {
+			err = ErrMissing
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.Seek(offset, io.SeekStart); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func (d *directory) list(_ context.Context, dir string) (objects []Object, _ error) {
+	entries, err := os.ReadDir(d.path(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, d.checkRoot()
+	}
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil {
+			objects = append(objects, Object{entry.Name(), info.Size()})
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return objects, err
+}
+
+func (d *directory) remove(_ context.Context, name string) error {
+	err := os.Remove(d.path(name))
+	d.removeEmptyParent(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return d.checkRoot()
+	}
+	return err
+}
+
+// removeEmptyParent lets a directory go with its last object, as in a bucket.
+func (d *directory) removeEmptyParent(name string) {
+	if strings.Contains(name, "/") {
+		_ = syscall.Rmdir(filepath.Dir(d.path(name)))
+	}
+}
+
+func (d *directory) checkRoom(size uint64) error {
+	free, err := platform.DiskFree(d.root)
+	if err == nil && free < size {
+		return fmt.Errorf("%w: its volume has %s free, and needs %s", ErrFull, units.Size(free), units.Size(size))
+	}
+	return err
+}
