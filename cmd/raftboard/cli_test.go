@@ -68,7 +68,8 @@ func lines() map[string]string {
 		"board fork": "board fork x y", "board stop": "board stop x --yes", "board close": "board close x --to x.jsonl --yes", "board snapshot": "board snapshot x --to x.jsonl",
 		"node list": "node list", "node add": "node add n", "node remove": "node remove n --yes", "node promote": "node promote n",
 		"node demote": "node demote n", "node step-down": "node step-down", "node settings": "node settings grace=1s",
-		"snapshot save": "snapshot save s.snap", "snapshot restore": "snapshot restore s.snap --yes", "board import": "board import x.jsonl --yes",
+		"attachments check": "attachments check",
+		"snapshot save":     "snapshot save s.snap", "snapshot restore": "snapshot restore s.snap --yes", "board import": "board import x.jsonl --yes",
 		"token create": "token create w1", "token list": "token list", "token revoke": "token revoke abcdefgh", "token whoami": "token whoami",
 		"invite": "invite w1", "logs": "logs claims/a",
 	}

@@ -162,6 +162,9 @@ var Actions = map[string]Action{
 	"token-revoke":     {"token revoke", "ID", onCluster, "DELETE /v1/tokens/ID"},
 	"token-whoami":     {"token whoami", "", onCluster, "GET /v1/whoami"},
 
+	// Attachments.
+	"attachments-check": {"attachments check", "", onCluster, ""},
+
 	// Parts of the call that the caller repeats.
 	"word":        {Args: "$1", Route: "$1"},
 	"with-loop":   {Args: "--loop $1", Route: "?loop=$1"},

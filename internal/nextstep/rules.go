@@ -32,6 +32,13 @@ const (
 
 // rules is a constant: the first rule that matches decides the step.
 var rules = []rule{
+	// Attachments. Where a rule has no sentence, the node knows the cause and words the cure.
+	{after: "store_unavailable", when: field("full", "not_shared", "wrong_store"), step: "ask_operator", tool: askUser},
+	{after: "store_unavailable", step: "retry", tool: "Only attached files are affected. Do other work first, or wait $seconds s and " + again},
+	{after: "attachment_lost", step: "ask_operator", tool: askUser},
+	{after: "limit_attachments", step: "make_room", tool: askUser},
+	{after: "not_found", when: field("ticket", "resume", "upload"), step: "correct_input", shell: "run the command again, which uploads the file anew"},
+
 	// The tools that plan and steer. A model's other steps would send it to claim work.
 	{after: "conflict", when: both(verb("bb_post"), field("posted")), step: "choose_key",
 		tool: "To change that item, call {bb_steer} with the action edit; for new work, choose a new key and " + again},

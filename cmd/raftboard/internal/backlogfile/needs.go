@@ -128,7 +128,7 @@ func (r *reader) resolvePattern(line int, text string) (string, error) {
 	pattern := text
 	switch {
 	case strings.Contains(text, "/"):
-	case r.file.KeyOfID != nil && r.keyColumns[0] != nil && !r.opts.Key.hashes():
+	case r.file.KeyOfID != nil && r.keyColumns[0] != nil && !r.opts.Key.hashes() && !r.opts.Key.placeholders[0].slug:
 		pattern = r.file.KeyOfID(text)
 	default:
 		return "", errorAt(line, hint, "the row comes after %s, but --key does not make the keys from the ids as they are", quote(text))

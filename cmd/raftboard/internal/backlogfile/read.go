@@ -30,6 +30,7 @@ type Options struct {
 	NeedsFrom    string      // a column
 	AfterFrom    string      // a column
 	AssigneeFrom string      // a column
+	AttachFrom   []string    // columns
 	DoneIf       []Condition // a row that meets one of them becomes no item
 
 	FillMerged bool // every cell of a workbook's merged range gets the range's value
@@ -77,6 +78,7 @@ type reader struct {
 	columns                              []*column // all of the following that are not nil
 	keyColumns                           []*column // one for each placeholder; nil for a built-in
 	priority, needs, after, assignee, id *column
+	attach                               []*column
 	doneIf                               []*doneTest
 
 	itemBytes                          int64
@@ -227,6 +229,9 @@ func newReader(opts Options, lim limits) *reader {
 	}
 	r.needs, r.after = useIfNamed(opts.NeedsFrom), useIfNamed(opts.AfterFrom)
 	r.priority, r.assignee = useIfNamed(opts.PriorityFrom), useIfNamed(opts.AssigneeFrom)
+	for _, name := range opts.AttachFrom {
+		r.attach = append(r.attach, r.use(name))
+	}
 	for _, c := range opts.DoneIf {
 		r.doneIf = append(r.doneIf, &doneTest{cell: r.use(c.column), values: c.values})
 	}
@@ -278,6 +283,7 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	} else if err := r.readSteering(line, item, cells); err != nil {
 		return err
 	} else {
+		r.readPaths(item, cells)
 		r.file.rows = append(r.file.rows, uint32(row))
 	}
 	if r.itemBytes += int64(len(value) + len(item.Assignee) + len(key)*(1+len(item.Needs)+len(item.After))); r.itemBytes > r.limits.itemBytes {

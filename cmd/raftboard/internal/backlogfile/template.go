@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"raftboard/fsm/state"
 )
 
@@ -18,7 +20,7 @@ const (
 )
 
 // KeyHint says how to get a valid and distinct key for any row.
-const KeyHint = "in --key, {@row} is the row's number, {@hash} a hash of the row, and {COLUMN:hash} a hash of one cell"
+const KeyHint = "in --key, {@row} is the row's number, {@hash} a hash of the row, and {COLUMN:hash} a hash of one cell; {COLUMN:slug} keeps a name with spaces readable"
 
 // Template makes the key of a row.
 type Template struct {
@@ -30,21 +32,23 @@ type placeholder struct {
 	before string // the literal text in front of it
 	name   string
 	hashed bool
+	slug   bool
 }
 
 func (p placeholder) isColumn() bool { return p.name != rowNumber && p.name != rowHash }
 
-// ParseTemplate reads a key with placeholders: {COLUMN}, {COLUMN:hash}, {@row} and {@hash}.
+// ParseTemplate reads a key with placeholders: {COLUMN}, {COLUMN:hash}, {COLUMN:slug}, {@row} and {@hash}.
 func ParseTemplate(text string) (Template, error) {
 	t := Template{tail: text}
 	for strings.Contains(t.tail, "{") {
 		before, rest, _ := strings.Cut(t.tail, "{")
 		inside, rest, closed := strings.Cut(rest, "}")
 		name, hashed := strings.CutSuffix(strings.TrimSpace(inside), ":hash")
+		name, slug := strings.CutSuffix(name, ":slug")
 		if !closed || name == "" || strings.Contains(name, "{") {
 			return t, fmt.Errorf("a placeholder in %q is not of the form {NAME}", text)
 		}
-		t.placeholders, t.tail = append(t.placeholders, placeholder{before, name, hashed}), rest
+		t.placeholders, t.tail = append(t.placeholders, placeholder{before, name, hashed, slug}), rest
 	}
 	if len(t.placeholders) == 0 {
 		return t, fmt.Errorf("%q has no placeholder, so all rows would get the same key", text)
@@ -67,6 +71,8 @@ func (t Template) expand(fill func(int) string) string {
 		text := fill(i)
 		if p.hashed {
 			text = hash([]byte(text))
+		} else if p.slug {
+			text = slugOf(text)
 		}
 		key.WriteString(p.before)
 		key.WriteString(text)
@@ -79,6 +85,24 @@ func (t Template) expand(fill func(int) string) string {
 func hash(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:12])
+}
+
+// slugOf makes text a part of a key. Spaces and slashes become hyphens. If more than that is lost, a hash keeps
+// different texts apart.
+func slugOf(text string) string {
+	const most, hashDigits = 48, 8                         // the template may add to the segment
+	text = norm.NFD.String(strings.TrimPrefix(text, "./")) // so that a letter outlasts its accent
+	whole := strings.NewReplacer(" ", "-", "/", "-", `\`, "-").Replace(strings.Trim(text, "/"))
+	if len(whole) <= most && state.CheckKey(whole) == "" {
+		return whole
+	}
+	kept := strings.Map(func(c rune) rune {
+		if state.CheckKey("x"+string(c)) != "" {
+			return -1
+		}
+		return c
+	}, whole)
+	return strings.TrimLeft(kept[max(0, len(kept)-(most-hashDigits-1)):]+"-"+hash([]byte(text))[:hashDigits], ".-")
 }
 
 // keyOf returns the key of the next row.

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,8 +38,13 @@ raftboard board snapshot vega --to vega.jsonl`,
 			if a.staleBackup() {
 				export = b.ExportStale
 			}
-			if userfile.IsStdout(to) { // without the check, which holds the whole board in memory
-				return a.console.Save(to, "", userfile.Content{Write: a.exportOf(ctx, export, nil).Write})
+			if userfile.IsStdout(to) { // without the replay, which holds the whole board in memory
+				refs := references{}
+				defer a.noteReferences(refs, nil)
+				return a.console.Save(to, "", userfile.Content{Write: a.exportOf(ctx, export, nil).Write, Check: func(r io.Reader) error {
+					_, err := client.ReadExport(r, refs.take)
+					return exportError(err)
+				}})
 			}
 			return a.saveExport(ctx, export, to)
 		}})
@@ -55,8 +61,14 @@ func replayHint(path string) string {
 // exporter is Export or ExportStale of a board.
 type exporter func(context.Context, io.Writer) (client.Exported, error)
 
+// savedBoard is what a replay learns of an export.
+type savedBoard struct {
+	client.Exported
+	files references
+}
+
 // exportOf is a board as the content of a file. Its check replays the export and fills in head.
-func (a *app) exportOf(ctx context.Context, export exporter, head *client.Exported) userfile.Content {
+func (a *app) exportOf(ctx context.Context, export exporter, head *savedBoard) userfile.Content {
 	return userfile.Content{Write: func(w io.Writer) error {
 		_, err := export(ctx, w)
 		return exportError(err)
@@ -68,17 +80,17 @@ func (a *app) exportOf(ctx context.Context, export exporter, head *client.Export
 
 // saveExport writes a board to a new file, folded once before it counts.
 func (a *app) saveExport(ctx context.Context, export exporter, path string) error {
-	var head client.Exported
+	var head savedBoard
 	if err := a.console.Save(path, replayHint(path), a.exportOf(ctx, export, &head)); err != nil {
 		return err
 	}
-	return a.console.PrintSaved(path, exportObject(path, head), exportLine(path, head, "saved"))
+	return a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "saved"))
 }
 
 // closeBoard cannot be undone, so it saves the open board first. The final state then replaces that copy.
 // Standard output can be written only once, which must be after the last write to the board.
 func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string) error {
-	var head client.Exported
+	var head savedBoard
 	export, toFile := a.exportOf(ctx, c.Board(name).Export, &head), !userfile.IsStdout(path)
 	if toFile {
 		if err := userfile.Create(path, replayHint(path), export); err != nil {
@@ -100,7 +112,7 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 		err = a.console.Save(path, "", export)
 	}
 	if err == nil {
-		return a.console.PrintSaved(path, exportObject(path, head), exportLine(path, head, "closed the board and saved"))
+		return a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "closed the board and saved"))
 	}
 	if toFile {
 		a.console.Warn("warning: %s is a copy from just before the close, and may lack the last writes", path)
@@ -194,28 +206,29 @@ raftboard board replay lyra.jsonl`,
 			if err != nil {
 				return err
 			}
-			return a.console.Out.Print(render.View{Object: exportObject(args[0], head), Names: args, Text: exportLine(args[0], head, "replayed")})
+			return a.console.Out.Print(render.View{Object: a.exportObject(args[0], head), Names: args, Text: exportLine(args[0], head, "replayed")})
 		}})
 }
 
 // replayed is the board that an export holds. The digest of what it comes to is the one its
 // first line names, or it is refused.
-func (a *app) replayed(path string) (*state.Board, client.Exported, error) {
+func (a *app) replayed(path string) (*state.Board, savedBoard, error) {
 	f, err := a.console.In.OpenBackup(path)
 	if err != nil {
-		return nil, client.Exported{}, err
+		return nil, savedBoard{}, err
 	}
 	defer func() { _ = f.Close() }()
 	return a.replayExport(userfile.Label(path), userfile.Decoded(f))
 }
 
-func (a *app) replayExport(label string, r io.Reader) (*state.Board, client.Exported, error) {
+func (a *app) replayExport(label string, r io.Reader) (*state.Board, savedBoard, error) {
 	bad := func(format string, args ...any) error {
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: label + ": " + fmt.Sprintf(format, args...),
 			Hint: a.console.Hint("{board-snapshot NAME --to FILE} makes a new one; a file of all boards is for {snapshot-restore}")}
 	}
-	fold := state.NewReplay()
-	head, err := client.ReadExport(r, fold.Take)
+	fold, refs := state.NewReplay(), references{}
+	exported, err := client.ReadExport(r, func(r *boardpb.SnapshotRecord) error { return cmp.Or(refs.take(r), fold.Take(r)) })
+	head := savedBoard{exported, refs}
 	if err != nil {
 		return nil, head, bad("%v", err)
 	}
@@ -232,11 +245,11 @@ func (a *app) replayExport(label string, r io.Reader) (*state.Board, client.Expo
 	return b, head, nil
 }
 
-func exportObject(path string, h client.Exported) render.Object {
-	return render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
-		"digest", h.Digest, "sha256", h.SHA256, "time", render.Time(h.WallMs))
+func (a *app) exportObject(path string, h savedBoard) render.Object {
+	return a.noteReferences(h.files, render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
+		"digest", h.Digest, "sha256", h.SHA256, "time", render.Time(h.WallMs)))
 }
 
-func exportLine(path string, h client.Exported, did string) string {
+func exportLine(path string, h savedBoard, did string) string {
 	return fmt.Sprintf("%s %s  board %s  rev %d  %d records  digest %s", did, path, h.Board, h.Rev, h.Records, h.Digest)
 }

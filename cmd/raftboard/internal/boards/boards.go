@@ -32,7 +32,7 @@ type app struct {
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{a.agentPromptCommand(), a.memberCommand(), a.snapshotCommand(), a.boardCommand(), a.schemaCommand(),
-		a.statsCommand()}
+		a.statsCommand(), a.attachmentsCommand()}
 }
 
 func (a *app) boardCommand() *cobra.Command {
@@ -172,7 +172,8 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 		Example: `raftboard board describe`,
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
-			if _, err := a.boardOf(ctx, args); err != nil {
+			b, err := a.boardOf(ctx, args)
+			if err != nil {
 				return err
 			}
 			answer, err := a.remote.Describe(ctx)
@@ -190,10 +191,26 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 				table.Title += "   execution " + h.GetExecution()
 			}
 			table.Title += fmt.Sprintf("   digest %x", answer.GetDigest())
+			if !a.console.Out.Machine() {
+				table.Title += attachmentsLine(ctx, b, settings, a.remote.Reading())
+			}
 			return a.console.Out.Print(render.View{Object: o, Names: []string{a.g.Board}, Table: table})
 		}})
 	c.ValidArgsFunction = a.completer.Boards
 	return c
+}
+
+// attachmentsLine is "" for a board without files, and for a caller who may not read its statistics.
+func attachmentsLine(ctx context.Context, b *client.Board, s *boardpb.BoardSettings, opts client.ReadOptions) string {
+	stats, _, _ := b.Stats(ctx, opts)
+	if stats.GetAttachmentBytes() == 0 {
+		return ""
+	}
+	line := "\nATTACHMENTS " + render.Bytes(stats.AttachmentBytes)
+	for _, one := range jsonform.AttachmentLimits() {
+		line += "   " + one.Name + " " + render.Bytes(cmp.Or(one.Get(s), one.Default))
+	}
+	return line
 }
 
 func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) *render.Table {

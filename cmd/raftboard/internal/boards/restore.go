@@ -2,6 +2,7 @@ package boards
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,8 @@ import (
 
 // whatARestoreDoes is said by both verbs that restore.
 const whatARestoreDoes = `A restored board gets a new identity, called its incarnation. Its loops have ended, held items are
-free, and lease handles and cursors from before are refused.`
+free, and lease handles and cursors from before are refused. If the store lacks attached files, the
+command names them after the restore, and exits with 1.`
 
 func (a *app) snapshotRestoreCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
@@ -173,10 +175,15 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 	}
 	table := &render.Table{Columns: render.Cols("BOARD", "REV", "INCARNATION", "+REPLACES")}
 	view := render.View{Lines: []render.Object{}, Table: table}
+	var withFiles []string
 	for _, b := range boards {
-		r, err := a.restoreBoard(ctx, c, b, there[b.Name()].GetIncarnation())
+		refs := references{}
+		r, err := a.restoreBoard(ctx, c, b, there[b.Name()].GetIncarnation(), refs)
 		if err != nil {
 			return errors.Join(a.printRestored(view), a.explainNoRoom(err, b.Name(), there[b.Name()]))
+		}
+		if len(refs) > 0 {
+			withFiles = append(withFiles, b.Name())
 		}
 		was := there[b.Name()].GetIncarnation()
 		o := render.Obj("board", b.Name(), "rev", r.GetRev(), "incarnation", r.GetIncarnation(), "saved_rev", b.Rev())
@@ -185,7 +192,7 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 		table.Row(b.Name(), cli.Num(r.GetRev()), r.GetIncarnation(), was)
 	}
 	// Credentials come last, so that no worker gets in before its board is back.
-	return errors.Join(a.printRestored(view), a.restoreCredentials(ctx, c, credentials))
+	return errors.Join(a.printRestored(view), a.restoreCredentials(ctx, c, credentials), a.checkRestored(ctx, withFiles))
 }
 
 // explainNoRoom rewords the memory budget's refusal of a restore over the board old. The usual advice
@@ -211,7 +218,7 @@ func (a *app) printRestored(view render.View) error {
 }
 
 // restoreBoard brings one board, and says every 16 MiB how far it is.
-func (a *app) restoreBoard(ctx context.Context, c *client.Client, b *state.Board, replaces string) (*boardpb.Result, error) {
+func (a *app) restoreBoard(ctx context.Context, c *client.Client, b *state.Board, replaces string, refs references) (*boardpb.Result, error) {
 	const step = 16 << 20
 	r, sent, next := c.RestoreBoard(b.Name()), 0, step
 	err := b.Export(func(record *boardpb.SnapshotRecord) error {
@@ -219,7 +226,7 @@ func (a *app) restoreBoard(ctx context.Context, c *client.Client, b *state.Board
 			a.console.Warn("board %s: %s sent", b.Name(), render.Bytes(uint64(sent)))
 			next += step
 		}
-		return r.Record(ctx, record)
+		return cmp.Or(refs.take(record), r.Record(ctx, record))
 	})
 	if err != nil {
 		return nil, cli.Refused(err)

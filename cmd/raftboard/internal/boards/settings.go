@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,9 +14,11 @@ import (
 	"raftboard/internal/units"
 )
 
+func allLimits() []jsonform.Limit { return append(jsonform.Limits(), jsonform.AttachmentLimits()...) }
+
 func settingNames() string {
 	var names []string
-	for _, one := range jsonform.Limits() {
+	for _, one := range allLimits() {
 		names = append(names, one.Name)
 	}
 	return strings.Join(names, ", ")
@@ -24,8 +27,8 @@ func settingNames() string {
 // settingsText lists the numbers as changeSettings takes them.
 func settingsText(s *boardpb.BoardSettings) string {
 	var lines []string
-	for _, one := range jsonform.Limits() {
-		lines = append(lines, fmt.Sprintf("%s=%d", one.Name, one.Get(s)))
+	for _, one := range allLimits() {
+		lines = append(lines, fmt.Sprintf("%s=%d", one.Name, cmp.Or(one.Get(s), one.Default)))
 	}
 	if s.KeepLogs != nil {
 		lines = append(lines, fmt.Sprintf("keep_logs=%d", jsonform.FlagNumber(*s.KeepLogs)))
@@ -74,7 +77,7 @@ func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) e
 		if err != nil {
 			return err
 		}
-		for _, one := range jsonform.Limits() {
+		for _, one := range allLimits() {
 			if one.Name == name {
 				if known = true; n > one.Most {
 					return exitcode.Usagef(fmt.Sprintf("%s=%d", name, one.Default), "%q is too large", arg)

@@ -85,13 +85,14 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	if a.staleBackup() {
 		snapshot = c.SnapshotStale
 	}
+	refs := references{}
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
 	err = a.console.Save(path, "; raftboard snapshot inspect "+hint.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
 		index, term, err = snapshot(ctx, w)
 		return cli.Refused(err)
 	}, Check: func(r io.Reader) (err error) {
-		if header, err = fsm.VerifySnapshot(r); err != nil {
+		if header, err = fsm.ReadSnapshot(r, refs.take); err != nil {
 			return fmt.Errorf("the copy is damaged: %w", err)
 		}
 		return nil
@@ -101,7 +102,7 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	}
 	o := render.Obj("file", path, "index", index, "term", term, "format", header.GetFormat(), "digest",
 		fmt.Sprintf("%x", header.GetDigest()))
-	return a.console.PrintSaved(path, o, fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest()))
+	return a.console.PrintSaved(path, a.noteReferences(refs, o), fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest()))
 }
 
 // boardTally counts what a snapshot holds of one board.
@@ -122,7 +123,7 @@ raftboard snapshot inspect check.snap`,
 			}
 			defer func() { _ = f.Close() }()
 			var order []string
-			tallies := map[string]*boardTally{}
+			tallies, refs := map[string]*boardTally{}, references{}
 			header, err := fsm.ReadSnapshot(node.BehindSeal(bufio.NewReader(f)), func(r *boardpb.SnapshotRecord) error {
 				t := tallies[r.GetBoard()]
 				if t == nil {
@@ -130,12 +131,12 @@ raftboard snapshot inspect check.snap`,
 					tallies[r.GetBoard()], order = t, append(order, r.GetBoard())
 				}
 				t.count(r)
-				return nil
+				return refs.take(r)
 			})
 			if err != nil {
 				return a.noSnapshot(args[0], err)
 			}
-			return a.printSnapshot(args[0], header, order, tallies)
+			return a.printSnapshot(args[0], header, order, tallies, refs)
 		}})
 }
 
@@ -159,7 +160,7 @@ func (t *boardTally) count(r *boardpb.SnapshotRecord) {
 	}
 }
 
-func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []string, tallies map[string]*boardTally) error {
+func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []string, tallies map[string]*boardTally, refs references) error {
 	table := &render.Table{Columns: render.Cols("BOARD", "REV", "VERSIONS", "LEASES", "LOOPS", "EVENTS"),
 		Title: fmt.Sprintf("SNAPSHOT %s   format %d   index %d   term %d   digest %x   checksum ok", path, h.GetFormat(),
 			h.GetApplied(),
@@ -176,5 +177,5 @@ func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []stri
 	}
 	o := render.Obj("file", path, "format", h.GetFormat(), "index", h.GetApplied(), "term", h.GetTerm(),
 		"digest", fmt.Sprintf("%x", h.GetDigest()), "boards", boards)
-	return a.console.Out.Print(render.View{Object: o, Names: []string{path}, Table: table})
+	return a.console.Out.Print(render.View{Object: a.noteReferences(refs, o), Names: []string{path}, Table: table})
 }

@@ -53,6 +53,9 @@ func statsTable(s *wirepb.StatsAnswer, rev uint64) *render.Table {
 	t := &render.Table{Columns: render.Cols("WHAT", "COUNT", "NOTE")}
 	t.Row("rev", cli.Num(rev), fmt.Sprintf("oldest served %d", s.GetOldestRev()))
 	t.Row("keys", cli.Num(s.GetKeys()), render.Bytes(s.GetLiveBytes()))
+	if n := s.GetAttachmentBytes(); n > 0 {
+		t.Row("attached files", render.Bytes(n), "equal content counts once")
+	}
 	t.Row("active loops", cli.Num(s.GetLoopsActive()))
 	t.Row("accepted sets", cli.Num(c.GetSets()))
 	t.Row("appends", cli.Num(c.GetAppends()))

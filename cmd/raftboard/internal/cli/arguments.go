@@ -61,7 +61,7 @@ func TakingAnyBytes(c *cobra.Command) *cobra.Command {
 // mayNameFile tells whether a flag takes a local path in some command. Where the same name takes text, as
 // in watch --to, the client refuses it.
 func mayNameFile(flag string) bool {
-	return slices.Contains([]string{"acks", "ca", "cacert", "cert", "dir", "exec", "file", "from", "hooks", "import", "key", "out",
+	return slices.Contains([]string{"acks", "attach", "ca", "cacert", "cert", "dir", "download", "exec", "file", "from", "hooks", "import", "key", "out",
 		"result", "schema", "to", "value"}, flag[strings.LastIndexByte(flag, '-')+1:]) && flag != "results-key"
 }
 

@@ -81,6 +81,18 @@ func (v *ValueFlags) Read(in *userfile.Reader, args []string) ([]byte, error) {
 	return raw, userfile.Value{Field: v.Field, Argument: literal, TextFlag: v.Field != patchField}.Check(raw)
 }
 
+// ReadBeside is Read for a write that may attach files. With files, a value that is left out is null.
+func (v *ValueFlags) ReadBeside(files []string, in *userfile.Reader, args []string) ([]byte, error) {
+	if len(files) > 0 && len(args) == 0 && v.File == "" {
+		return []byte("null"), nil
+	}
+	raw, err := v.Read(in, args)
+	if _, missing := os.Stat(First(args)); err != nil && len(files) > 0 && missing == nil { // as after --attach *.pdf
+		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory", "%q is a file, and stands in the place of the value", args[0])
+	}
+	return raw, err
+}
+
 // ReadText gets a text: the argument, or - for standard input, or --file. A leading @ names no file here.
 func ReadText(args []string, file string, read func(name string) ([]byte, error)) (string, error) {
 	switch {

@@ -160,6 +160,9 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	if line := backupsLine(s); line != "" {
 		_, _ = fmt.Fprintln(w, line)
 	}
+	if line := storeLine(s); line != "" {
+		_, _ = fmt.Fprintln(w, line)
+	}
 	for _, line := range networkLines(s) {
 		_, _ = fmt.Fprintln(w, line)
 	}

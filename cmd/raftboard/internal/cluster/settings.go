@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -18,16 +19,22 @@ import (
 )
 
 func (a *app) nodeSettingsCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change the settings of the cluster",
-		Long: `  grace=DURATION       how long no lease expires after an election
-  memory_budget=SIZE   how much memory all boards may take on a node; auto follows the smallest node`,
+	var keepFiles cli.LongDuration
+	var cmd *cobra.Command
+	cmd = cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change the settings of the cluster",
+		Long: `  grace=DURATION              how long no lease expires after an election
+  memory_budget=SIZE          how much memory all boards may take; auto follows the smallest node
+  attachment_grace=DURATION   how long a file stays in the store after its last reference went`,
 		Example: `raftboard node settings
 raftboard node settings grace=10s memory_budget=auto`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
-			grace, budget, err := parseSettings(args)
+			grace, budget, err := parseSettings(args, cmd.Flags())
 			if err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("attachment-grace") && time.Duration(keepFiles) < time.Second {
+				return exitcode.Usagef("--attachment-grace 30d", "the grace period of attachments is at least 1s")
 			}
 			c, err := a.remote.Cluster(ctx)
 			if err != nil {
@@ -36,6 +43,11 @@ raftboard node settings grace=10s memory_budget=auto`,
 			if budget != nil {
 				if _, err := cli.Settled(c.SetMemoryBudget(ctx, *budget)); err != nil {
 					return err
+				}
+			}
+			if keepFiles > 0 {
+				if _, err := c.SetAttachmentGrace(ctx, time.Duration(keepFiles)); err != nil {
+					return cli.Refused(err)
 				}
 			}
 			s, err := c.Settings(ctx, grace)
@@ -52,12 +64,18 @@ raftboard node settings grace=10s memory_budget=auto`,
 						m.SmallestNode, render.Bytes(m.SmallestNodeBytes), render.Bytes(m.SafeBytes))
 				}
 			}
+			if ms := s.GetAttachmentGraceMs(); ms > 0 {
+				o.Add("attachment_grace_ms", ms)
+				text += "\nattachment_grace=" + render.Duration(ms)
+			}
 			return a.console.Out.Print(render.View{Object: render.From(o), Names: []string{"grace"}, Text: text})
 		}})
+	cmd.Flags().Var(&keepFiles, "attachment-grace", "keep a file this long after its last reference went; a new cluster has 30d")
+	return cmd
 }
 
-// parseSettings returns nil for what the arguments leave as it is.
-func parseSettings(args []string) (grace *time.Duration, budget *uint64, err error) {
+// parseSettings returns nil for what the arguments leave as it is. It hands attachment_grace to its flag.
+func parseSettings(args []string, flags *pflag.FlagSet) (grace *time.Duration, budget *uint64, err error) {
 	for _, arg := range args {
 		switch name, value, _ := strings.Cut(arg, "="); {
 		case name == "memory_budget" && value == "auto":
@@ -68,6 +86,10 @@ func parseSettings(args []string) (grace *time.Duration, budget *uint64, err err
 				return nil, nil, exitcode.Usagef("memory_budget=4GiB, or memory_budget=auto", "memory_budget: %v", err)
 			}
 			budget = &n
+		case name == "attachment_grace":
+			if err := flags.Set("attachment-grace", value); err != nil {
+				return nil, nil, exitcode.Usagef("attachment_grace=30d", "%v", err)
+			}
 		default:
 			d, err := time.ParseDuration(value)
 			if name != "grace" || err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -53,22 +54,23 @@ func (a *app) setCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var version versionFlag
 	var source, summary string
-	var cites []string
+	var cites, attach []string
 	c := cli.Leaf(cli.Verb{Use: "set KEY VALUE|-|@FILE", Short: "Store a JSON value under a key",
 		Long: `Without --if-version, the key must not exist yet. With it, set writes only if the key still has that
 version. Otherwise it says who changed the key, and exits with 4. "raftboard schema" lists the keys
-that you may write.`,
+that you may write. With --attach, VALUE may be left out. A version has only the files that were
+attached to it.`,
 		Example: `raftboard set draft '{"title":"Plan"}'
 raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			raw, err := value.Read(a.console.In, args[1:])
+			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
 			if err != nil {
 				return err
 			}
 			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
 				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.Of(args[0]), Source: source,
-				ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}}})
+				ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}}}, attach...)
 		}})
 	value.Declare(c.Flags())
 	lease.DeclareClaim(c.Flags())
@@ -76,6 +78,7 @@ raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
 	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
 	cli.CiteFlag(c.Flags(), &cites)
+	transfer.AttachFlag(c.Flags(), &attach)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }
@@ -85,20 +88,21 @@ func (a *app) appendCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var source, summary string
 	var unique bool
-	var cites []string
+	var cites, attach []string
 	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE", Short: "Add a value to the list under a key, without conflicts",
+		Long: `With --attach, VALUE may be left out.`,
 		Example: `raftboard append facts/api '{"port":8970}'
 date | raftboard append findings/log - --text`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			raw, err := value.Read(a.console.In, args[1:])
+			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
 			if err != nil {
 				return err
 			}
 			return a.write(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
 				Value:      raw,
 				Generation: lease.Of(args[0]), Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary,
-				Unique: unique}}})
+				Unique: unique}}}, attach...)
 		}})
 	value.Declare(c.Flags())
 	lease.DeclareClaim(c.Flags())
@@ -106,6 +110,7 @@ date | raftboard append findings/log - --text`,
 	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
 	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; works only in unique namespaces, such as findings/*")
 	cli.CiteFlag(c.Flags(), &cites)
+	transfer.AttachFlag(c.Flags(), &attach)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }
@@ -134,8 +139,11 @@ raftboard delete plan/old`,
 }
 
 // write sends a change of one key under the leases of --loop, and prints its answer.
-func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error {
+func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attach ...string) error {
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
+		return err
+	}
+	if err := a.attach(ctx, cmd, attach); err != nil {
 		return err
 	}
 	send := a.remote.Apply

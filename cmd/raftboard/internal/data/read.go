@@ -13,6 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -22,13 +23,17 @@ import (
 type getFlags struct {
 	raw, meta, watch bool
 	atRev            uint64
+	download         string
 }
 
 func (a *app) getCommand() *cobra.Command {
 	var f getFlags
 	c := cli.Leaf(cli.Verb{Use: "get KEY[@VERSION]|PATTERN…", Short: "Read the values of keys",
 		Long: `A pattern, or a prefix that ends in /, reads all matching keys. If one argument has no value, get
-still prints the others, and exits with 3.`,
+still prints the others, and exits with 3.
+
+--download writes the attached files to DIR/KEY/NAME. For an append key it takes those of all entries.
+If several have one name, the newest keeps it, and the others go to DIR/KEY@VERSION/NAME.`,
 		Example: `raftboard append facts/port 8970
 raftboard get facts/port
 raftboard get facts/port@1 --raw`,
@@ -40,11 +45,15 @@ raftboard get facts/port@1 --raw`,
 			if f.watch && f.atRev > 0 {
 				return exitcode.Usagef("leave out one of them", "--watch shows what comes, --at-rev what was")
 			}
+			if f.watch && f.download != "" {
+				return exitcode.Usagef("leave out one of them", "--watch and --download exclude each other")
+			}
 			return a.get(ctx, args, f)
 		}})
 	c.Flags().BoolVar(&f.raw, "raw", false, "print only the value, byte for byte")
 	c.Flags().BoolVar(&f.meta, "meta", false, "print everything except the value")
 	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep printing new versions until interrupted")
+	transfer.DownloadFlag(c.Flags(), &f.download, "write the attached files below this `directory`")
 	a.g.AtRevFlag(c, &f.atRev)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -56,6 +65,11 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	if err != nil {
 		return err
 	}
+	files, err := transfer.NewDownloader(a.console, b, f.download)
+	if err != nil {
+		return err
+	}
+	var toFetch []transfer.Version
 	var first error
 	shown := uint64(0)
 	view := render.View{Table: &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES",
@@ -94,6 +108,12 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			}
 			continue
 		}
+		if files != nil {
+			versions, err := versionsToFetch(ctx, b, answer, a.remote.ReadingAt(f.atRev))
+			if toFetch = append(toFetch, versions...); err != nil {
+				miss(err)
+			}
+		}
 		e := answer.GetEntry()
 		if shown == 0 {
 			shown = read.Rev // later keys may show more: a version twice is better than one that is missing
@@ -119,6 +139,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		}
 		view.Table.Row(e.GetKey(), cli.Num(e.GetVersion()), cli.Num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
 			cli.Num(uint64(len(e.GetValue()))), e.GetSource(), value)
+		transfer.ShowIn(view.Table, e.GetAttachments())
 	}
 	if len(keys) == 1 && len(view.Lines) == 1 && !hasPattern {
 		view.Object = view.Lines[0]
@@ -128,9 +149,12 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			return err
 		}
 	}
+	if err := files.Fetch(ctx, toFetch...); err != nil {
+		miss(err)
+	}
 	if first != nil || !f.watch {
 		a.console.SayRev(shown)
-		return first
+		return files.Finish(first)
 	}
 	return a.follow(ctx, b, keys, shown+1, f.raw)
 }
@@ -209,6 +233,7 @@ func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) erro
 		view.Names = append(view.Names, fmt.Sprintf("%s@%d", e.GetKey(), e.GetVersion()))
 		view.Table.Row(cli.Num(e.GetVersion()), cli.Num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
 			cli.Num(uint64(len(e.GetValue()))), e.GetLoop(), e.GetSource(), mark, value)
+		transfer.ShowIn(view.Table, e.GetAttachments())
 	}
 	view.SetList(jsonform.History(rev, answer, since), "versions")
 	if answer.GetHasMore() && len(view.Lines) == len(answer.GetEntries()) {

@@ -82,7 +82,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Send messages and lock files", "who send inbox lock unlock locks"},
 		{"Coordinate a team of agents", "transcript files phase wait member execution"},
 		{"Manage boards", "board schema stats"},
-		{"Operate a cluster", "status serve invite node token cert snapshot recover log bench"},
+		{"Operate a cluster", "status serve invite node token cert snapshot attachments recover log bench"},
 		{"Set up this tool", "version completion"},
 	} {
 		one := section{title: s[0]}

@@ -11,14 +11,16 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 )
 
 // editFlags say what edit changes.
 type editFlags struct {
-	item          cli.ItemFlags
-	value, reason string
-	text          bool
+	item           cli.ItemFlags
+	value, reason  string
+	text           bool
+	attach, detach []string
 }
 
 func (a *app) editCommand() *cobra.Command {
@@ -30,12 +32,17 @@ func (a *app) editCommand() *cobra.Command {
 edit leaves held items alone, and refuses a change that would make an item wait for itself. A single key
 may also be done or cancelled, so you can correct its input before you retry it.
 
+--attach and --detach take a single key, and keep its other files. A file replaces one of the same name.
+
 ` + whoMay,
 		Example: `raftboard post claims/build '{"pr":17}' --delay 1h
 raftboard edit 'claims/*' --priority 0 --delay 0 --reason "release today"
 raftboard edit claims/build --value '{"pr":18}' --for builder`},
 		action{verb: "edit", past: "edited", byDefault: statuses{ready, delayed, blocked, parked}, others: statuses{cancelled, done},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
+				if len(f.attach)+len(f.detach) > 0 {
+					return a.editWithFiles(ctx, b, items, changes, f)
+				}
 				return b.Edit(ctx, items, changes)
 			},
 			instead: func(key string, status boardpb.ItemStatus) string {
@@ -67,6 +74,8 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 	c.Flags().StringVar(&f.value, "value", "", "replace the input with this: JSON, @FILE, or - for standard input")
 	c.Flags().BoolVar(&f.text, "text", false, "take --value as text, and store it as a JSON string")
 	c.Flags().StringVar(&f.reason, "reason", "", "record this reason in the feed")
+	transfer.AttachFlag(c.Flags(), &f.attach)
+	c.Flags().StringArrayVar(&f.detach, "detach", nil, "remove the attached file or directory of this `name`; repeatable")
 	cli.FromEnv(c.Flags(), "text")
 	return c
 }
@@ -86,8 +95,8 @@ func (a *app) mentionDone(_ context.Context, _ *client.Board, s selection, total
 
 // changesOf tells a flag that was left out from one that is empty or 0.
 func (a *app) changesOf(f editFlags, given func(flag string) bool) (changes client.Changes, err error) {
-	if !slices.ContainsFunc([]string{"priority", "delay", "needs", "after", "for", "value"}, given) {
-		return changes, exitcode.Usagef("give --priority, --delay, --needs, --after, --for or --value", "edit needs something to change")
+	if !slices.ContainsFunc([]string{"priority", "delay", "needs", "after", "for", "value", "attach", "detach"}, given) {
+		return changes, exitcode.Usagef("give --priority, --delay, --needs, --after, --for, --value, --attach or --detach", "edit needs something to change")
 	}
 	if err := f.item.Check(); err != nil {
 		return changes, err

@@ -12,8 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
@@ -42,7 +44,7 @@ func (a *app) postCommand() *cobra.Command {
 	var value cli.ValueFlags
 	var order cli.ItemFlags
 	var from fromFlags
-	var keys []string
+	var keys, attach []string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE",
 		Short: "Add an item to a queue, or one item for each row of a file",
@@ -51,17 +53,27 @@ whole file first, and each row becomes an item's value. After an interruption, r
 the rest. If a key exists with another value, post exits with 4.
 
 TEMPLATE may use {COLUMN}, {meta.id}, {COLUMN:hash}, {line} for a plain line, {@row} for the row's
-number and {@hash} for its hash. --priority, --delay, --needs, --after and --for apply to every row.
+number and {@hash} for its hash. {COLUMN:slug} makes a key of a file's name or other text. --priority,
+--delay, --needs, --after, --for and --attach apply to every row.
+
+With --attach, VALUE may be left out. A cell of --attach-from holds nothing, a path, a path on each
+line or a JSON list. Relative paths start at the current directory, and TEMPLATE defaults to
+claims/{COLUMN:slug}. Each item is posted as soon as its files have arrived.
 
 An item with --needs runs only if those items succeed. An item with --after runs however they end,
 and a pattern there also covers items that are posted later.`,
 		Example: `raftboard post claims/build '{"pr":17}' --priority 2
 raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer
 raftboard post claims/report '{"pr":17}' --after 'claims/*'
-printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-{id}'`,
+printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-{id}'
+date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 		Args: cobra.MaximumNArgs(2),
 		Run: func(ctx context.Context, args []string) error {
 			if err := order.Check(); err != nil {
+				return err
+			}
+			files, err := transfer.Find(attach)
+			if err != nil {
 				return err
 			}
 			// This command's --key hides the global one, which names the TLS key, so it serves both.
@@ -76,7 +88,7 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 				if len(args) > 0 || givenFlag(single) != "" {
 					return exitcode.Usagef(a.postFromUsage(), "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
 				}
-				return a.postFrom(ctx, from, order)
+				return a.postFrom(ctx, from, order, files)
 			}
 			if name := givenFlag(backlog); name != "" {
 				return exitcode.Usagef(a.postFromUsage(), "--%s needs --from FILE", name)
@@ -84,13 +96,13 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 			if len(args) == 0 {
 				return exitcode.Usagef(a.console.Hint("{post KEY}, or ")+a.postFromUsage(), "post needs a key and a value, or --from")
 			}
-			raw, err := value.Read(a.console.In, args[1:])
+			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
 			if err != nil {
 				return err
 			}
 			item := &boardpb.Item{Key: args[0], Value: raw}
 			applyFlags(order, item)
-			return a.post(ctx, item)
+			return a.post(ctx, item, files)
 		}})
 	value.Declare(single)
 	from.declare(backlog)
@@ -100,6 +112,7 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 		Needs:    "hold the item back until the items with these `keys` are done",
 		After:    "hold the item back until the items with these `keys` or patterns are done, parked or cancelled",
 		Assignee: "let only the worker with this `name` claim the item (default: anybody)"})
+	transfer.AttachFlag(c.Flags(), &attach)
 	c.Flags().AddFlagSet(single)
 	c.Flags().AddFlagSet(backlog)
 	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, make each key from this `template`; a value without { is the key file of --cert")
@@ -119,7 +132,7 @@ func givenFlag(fs *pflag.FlagSet) (name string) {
 
 // post offers one item. A plain item is sent as a set, which works at every feature level. The board
 // would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
-func (a *app) post(ctx context.Context, item *boardpb.Item) error {
+func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File) error {
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
@@ -129,7 +142,12 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 			return a.notLeased(ns)
 		}
 	}
-	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value}}}
+	if len(files) > 0 {
+		if item.Attachments, err = a.uploadInput(ctx, item.Key, files); err != nil {
+			return cli.Refused(err)
+		}
+	}
+	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}}
 	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || isSteered(item) {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
 	}
@@ -155,10 +173,26 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
-			return cli.Refusal(boardpb.Code_CODE_EXISTS, item.Key+" was posted already", a.console.Hint("{why $key} shows its state", item.Key))
+			return a.postedAlready(item.Key)
 		}
 	}
 	return err
+}
+
+// uploadInput sends nothing for an item that exists.
+func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File) ([]*boardpb.Attachment, error) {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() { // Upload reports a failure
+		return nil, a.postedAlready(key)
+	}
+	return transfer.Write{Key: key, Files: files}.Upload(ctx, a.remote, a.console)
+}
+
+func (a *app) postedAlready(key string) error {
+	return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already", a.console.Hint("{why $key} shows its state", key))
 }
 
 func (a *app) notLeased(ns *boardpb.Namespace) error {

@@ -20,6 +20,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -41,6 +42,7 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "take the ids or keys that each row needs from this `column`")
 	fs.StringVar(&f.read.AfterFrom, "after-from", "", "take the ids, keys or patterns that each row comes after from this `column`")
 	fs.StringVar(&f.read.AssigneeFrom, "for-from", "", "take the name that alone may claim each row from this `column`")
+	fs.StringArrayVar(&f.read.AttachFrom, "attach-from", nil, "attach the files whose paths are in this `column`, which is line for plain lines; repeatable")
 	fs.Func("done-if", "leave out the rows with `column=value,value`, and let no other row wait for them", func(text string) error {
 		condition, err := backlogfile.ParseCondition(text)
 		f.read.DoneIf = append(f.read.DoneIf, condition)
@@ -87,7 +89,7 @@ func (f *fromFlags) place(line int) string {
 	return fmt.Sprintf("%s, line %d", name, line)
 }
 
-func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) error {
+func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, common []transfer.File) error {
 	if os.Getenv("GOGC") == "" {
 		posting, stop := context.WithCancel(ctx)
 		defer stop()
@@ -108,7 +110,13 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 	}
 	list := &postList{File: file, ctx: ctx, flags: order, isLeased: check.isLeased}
 	list.settleFlags()
-	posted, err := a.postBacklog(ctx, check, list, f.post)
+	if len(common)+len(f.read.AttachFrom) > 0 {
+		err = check.findFiles(list, common)
+	}
+	var posted client.Posted
+	if err == nil {
+		posted, err = a.postBacklog(ctx, check, list, f.post)
+	}
 	if posted.Restored > 0 {
 		a.console.Warn("note: %s on the board had lost the input, and got it back", cli.CountOf(posted.Restored, "item"))
 	}
@@ -116,8 +124,12 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 	if i := posted.FirstDifferent; posted.Different > 0 {
 		item, failed := file.Item(i)
 		differentKey, err = item.GetKey(), cmp.Or(err, failed)
-		different = fmt.Sprintf("%s: %s is on the board with another value, so the row was NOT posted (%s in all)",
-			f.place(file.Line(i)), differentKey, cli.CountOf(posted.Different, "such row"))
+		what := "another value"
+		if list.files != nil {
+			what += " or other files"
+		}
+		different = fmt.Sprintf("%s: %s is on the board with %s, so the row was NOT posted (%s in all)",
+			f.place(file.Line(i)), differentKey, what, cli.CountOf(posted.Different, "such row"))
 	}
 	if err != nil {
 		if different != "" {
@@ -131,6 +143,8 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 		if e, is := errors.AsType[*exitcode.Refused](err); is && named {
 			e.Result.Message = f.place(file.Line(item.Index)) + ": " + e.Result.Message
 			e.Result.FailedOp = nil // a position in a batch means nothing to the user
+		} else if named {
+			err = fmt.Errorf("%s: %w", f.place(file.Line(item.Index)), item.Err)
 		}
 		return err
 	}
@@ -162,7 +176,11 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) er
 	if err := cmp.Or(a.console.Out.Print(view), list.err); err != nil || different == "" {
 		return err
 	}
-	return &exitcode.Error{Status: exitcode.State, Msg: different, Hint: check.differentHint(differentKey)}
+	advice := check.differentHint(differentKey)
+	if list.files != nil {
+		advice = a.console.Hint("replace a file with {edit $key --attach FILE}; or ", differentKey) + advice
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: different, Hint: advice}
 }
 
 // limitGarbage lets the heap grow by a fifth plus 24 MiB between collections, where Go would let it double. The keys
@@ -182,6 +200,9 @@ func limitGarbage(ctx context.Context) {
 }
 
 func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.File, err error) {
+	if f.template == "" && len(f.read.AttachFrom) > 0 {
+		f.template = "claims/{" + f.read.AttachFrom[0] + ":slug}"
+	}
 	switch {
 	case f.template == "":
 		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
@@ -252,6 +273,9 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postLi
 		check.explain(list)
 		return nil
 	}
+	if list.files != nil {
+		return check.postWithFiles(ctx, list, opts)
+	}
 	progress, began := a.console.NewProgressLine(), time.Now()
 	defer a.console.ShowProgress("")
 	opts.Progress = func(p client.Posted) {
@@ -266,6 +290,9 @@ func (a *app) printBacklog(list *postList) error {
 	columns := []string{"LINE", "KEY", "PRIORITY", "NEEDS", "VALUE"}
 	if list.steered {
 		columns = slices.Insert(columns, 4, "AFTER", "FOR")
+	}
+	if list.files != nil {
+		columns = slices.Insert(columns, len(columns)-1, "FILES")
 	}
 	out := a.newRowStream(columns...)
 	summary := render.Obj("dry_run", true, "rows", list.Len()+list.Done.Len())
@@ -285,6 +312,14 @@ func (a *app) printBacklog(list *postList) error {
 		cells := []string{strconv.Itoa(list.Line(i)), item.Key, cli.Num(priority), strings.Join(item.Needs, ",")}
 		if list.steered {
 			cells = append(cells, strings.Join(item.After, ","), item.Assignee)
+		}
+		if list.files != nil {
+			var paths []string
+			for _, f := range list.files[i] {
+				paths = append(paths, f.Path)
+			}
+			o.AddSet("attach", paths)
+			cells = append(cells, strings.Join(paths, ", "))
 		}
 		if err := out.add(o, item.Key, append(cells, string(item.Value))...); err != nil {
 			return err

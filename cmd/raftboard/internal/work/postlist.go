@@ -9,6 +9,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -18,8 +19,9 @@ type postList struct {
 	ctx      context.Context
 	flags    cli.ItemFlags
 	isLeased func(key string) bool
-	ended    map[string]bool // the after patterns that match only rows which are done
-	err      error           // that ended a pass of all
+	ended    map[string]bool   // the after patterns that match only rows which are done
+	files    [][]transfer.File // of each row; nil if none has any
+	err      error             // that ended a pass of all
 
 	// backlogCheck.items fills in the rest.
 	keys     keyPattern
@@ -35,6 +37,9 @@ func (l *postList) item(i int) (*boardpb.Item, error) {
 	}
 	item.Needs, item.After = l.prerequisites(item.Needs), l.prerequisites(item.After)
 	applyFlags(l.flags, item)
+	if l.files != nil {
+		item.Attachments = placeholders(l.files[i])
+	}
 	return item, nil
 }
 

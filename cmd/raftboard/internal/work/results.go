@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attempttext"
@@ -31,7 +32,8 @@ type resultFlags struct {
 	follow, untilEmpty     bool
 	count                  uint
 	wait                   time.Duration
-	waits                  bool // --wait was given, perhaps as 0
+	waits                  bool                 // --wait was given, perhaps as 0
+	files                  *transfer.Downloader // nil without --download
 }
 
 func (f resultFlags) check(form render.Form) error {
@@ -55,6 +57,7 @@ func (f resultFlags) check(form render.Form) error {
 
 func (a *app) resultsCommand() *cobra.Command {
 	var f resultFlags
+	var download string
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
 		Long: `Standard error counts the items that are unfinished, cancelled or removed. With -o csv, each field
@@ -62,7 +65,10 @@ of the results gets a column, and text that a spreadsheet would run as a formula
 apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
 
 --wait prints once no item can still finish and the queue is not open. It exits with 0 if all items
-are done, 4 if some are not, 3 if none matches, and 124 if the time runs out first.`,
+are done, 4 if some are not, 3 if none matches, and 124 if the time runs out first.
+
+--download writes the files of each result to DIR/KEY/NAME before it prints the item, and skips those
+that are there already. It overwrites nothing. It goes on past a file that it cannot get, and then exits with 1.`,
 		Example: `raftboard results 'claims/*'
 raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 		Args: cobra.ExactArgs(1),
@@ -75,13 +81,16 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 			if err != nil {
 				return err
 			}
+			if f.files, err = transfer.NewDownloader(a.console, b, download); err != nil {
+				return err
+			}
+			show := a.results
 			if f.follow {
-				return a.followResults(ctx, b, cli.AsPattern(args[0]), f)
+				show = a.followResults
+			} else if f.waits {
+				show = a.awaitResults
 			}
-			if f.waits {
-				return a.awaitResults(ctx, b, cli.AsPattern(args[0]), f)
-			}
-			return a.results(ctx, b, cli.AsPattern(args[0]), f)
+			return f.files.Finish(show(ctx, b, cli.AsPattern(args[0]), f))
 		}})
 	fs := c.Flags()
 	fs.StringVar(&f.order, "order", orderByKey, "the order of the items: key or posted")
@@ -92,8 +101,20 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.BoolVar(&f.follow, "follow", false, "keep running, and print each item as it finishes")
 	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, exit once no item can still finish and the queue is not open")
 	fs.UintVar(&f.count, "count", 0, "with --follow, exit after this many items")
+	transfer.DownloadFlag(fs, &download, "write the files of the results below this `directory`")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+// download fetches the files of results, if the flags ask for that.
+func (f resultFlags) download(ctx context.Context, items ...*wirepb.ItemResult) error {
+	var versions []transfer.Version
+	for _, item := range items {
+		if len(item.Attachments) > 0 {
+			versions = append(versions, transfer.Version{Key: item.Key, Ref: item.ResultRef, Files: item.Attachments})
+		}
+	}
+	return f.files.Fetch(ctx, versions...)
 }
 
 // resultTotals counts what a listing met.
@@ -170,6 +191,9 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 		}
 		if f.order == orderByPosting && !page.GetDetailed() {
 			return totals, cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "the node is too old to tell the order of posting", "upgrade the cluster, or leave out --order")
+		}
+		if err := f.download(ctx, page.GetItems()...); err != nil {
+			return totals, err
 		}
 		totals.removed = page.GetRemoved() // the last page also counts what was removed during the listing
 		for _, item := range page.GetItems() {
@@ -264,14 +288,17 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	if r.out.Machine() {
 		return r.add(render.From(o), item.Key)
 	}
-	cell := func(value render.Raw, gone bool) string {
+	cell := func(value render.Raw, gone bool, files []*boardpb.Attachment) string {
 		if gone {
 			return "(gone)"
+		}
+		if len(files) > 0 { // a stream may have printed its header already, so they get no column
+			return strings.TrimSpace(value.Text() + " [" + transfer.Text(files) + "]")
 		}
 		return value.Text()
 	}
 	cells := []string{item.Key, item.Worker, cli.Num(uint64(item.Attempts)), render.Time(item.DoneWallMs), render.Duration(item.WorkMs),
-		cell(item.Input, item.InputGone), cell(item.Result, item.ResultGone)}
+		cell(item.Input, item.InputGone, item.InputAttachments), cell(item.Result, item.ResultGone, item.Attachments)}
 	if item.ResultWithheld {
 		cells[len(cells)-1] = "(withheld: your token does not reach " + item.ResultRef + ")"
 	}

@@ -27,9 +27,15 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		warn := sync.OnceFunc(func() {
 			a.console.Warn("note: with --follow, CSV has no columns for commits and changed files; -o jsonl has them")
 		})
+		warnOfFiles := sync.OnceFunc(func() {
+			a.console.Warn("note: with --follow, CSV has columns for attached files only with --download; -o jsonl always has them")
+		})
 		show = func(item *wirepb.ItemResult) error {
 			if item.Landing != nil {
 				warn()
+			}
+			if hasFiles(item) && !sheet.files {
+				warnOfFiles()
 			}
 			return sheet.print(item)
 		}
@@ -60,6 +66,9 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	printed, missed, withheld := 0, 0, 0
 	for item, failure := range b.FollowResults(ctx, pattern, opts) {
 		if err = failure; err == nil {
+			err = f.download(ctx, item)
+		}
+		if err == nil {
 			err = show(item)
 		}
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attempttext"
@@ -90,15 +91,17 @@ type resultSheet struct {
 	flags           resultFlags
 	inputs, results valueColumns
 	landings        bool // some item has one
+	files           bool // some item has any, or may have
 }
 
 func newResultSheet(out *render.Printer, f resultFlags) *resultSheet {
-	return &resultSheet{out: out, flags: f,
+	return &resultSheet{out: out, flags: f, files: f.files != nil,
 		inputs:  valueColumns{name: "input", spread: f.inputColumns, position: map[string]int{}},
 		results: valueColumns{name: "result", spread: !f.follow, position: map[string]int{}}}
 }
 
 func (s *resultSheet) learn(item *wirepb.ItemResult) error {
+	s.files = s.files || hasFiles(item)
 	s.landings = s.landings || item.Landing != nil
 	return cmp.Or(s.inputs.learn(item.Key, item.Input), s.results.learn(item.Key, item.Result))
 }
@@ -118,6 +121,9 @@ func (s *resultSheet) printHeader() error {
 	}
 	if s.landings {
 		last = append(last, "landing", "branch", "commit", "files_changed", "files", "saved_ref", "held_up_by")
+	}
+	if s.files {
+		last = append(last, "input_attachments", "attachments")
 	}
 	taken := map[string]bool{"": true, "key": true}
 	for _, name := range slices.Concat(s.inputs.whole(), s.results.whole(), last) {
@@ -154,7 +160,16 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 	if s.landings {
 		row = append(row, landingCells(item.Landing)...)
 	}
+	if s.files { // no name has a line break
+		for _, files := range [][]*boardpb.Attachment{item.InputAttachments, item.Attachments} {
+			row = append(row, render.CSVText(strings.Join(transfer.Names(files), "\n")))
+		}
+	}
 	return s.out.CSVRow(row)
+}
+
+func hasFiles(item *wirepb.ItemResult) bool {
+	return len(item.Attachments)+len(item.InputAttachments) > 0
 }
 
 // landingCells name only a commit that has landed, so that the column can go to Git as it is.

@@ -13,10 +13,12 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attempttext"
 	"raftboard/internal/concurrent"
+	wirepb "raftboard/transport/pb"
 )
 
 type app struct {
@@ -126,11 +128,13 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 		for _, one := range r.GetResults() {
 			one.Loop = a.g.Loop
 			a.mentionUnposted(one)
+			defer a.mentionFiles(ctx, b, one)
 			all = append(all, claimedText(one))
 		}
 		return a.console.PrintResult(r, strings.Join(all, "\n"))
 	}
 	a.mentionUnposted(r)
+	defer a.mentionFiles(ctx, b, r)
 	return a.console.PrintResult(r, claimedText(r))
 }
 
@@ -138,6 +142,29 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 func (a *app) mentionUnposted(grant *boardpb.Result) {
 	if grant.GetVersion() == 0 && !grant.GetRenewed() && !grant.GetValueGone() && !a.console.Out.Machine() {
 		a.console.Warn("note: %s was never posted, or was removed; the claim works as a lock", grant.GetKey())
+	}
+}
+
+// mentionFiles says how to fetch the files of a claimed item, and those of its prerequisites.
+func (a *app) mentionFiles(ctx context.Context, b *client.Board, grant *boardpb.Result) {
+	if !grant.GetHasAttachments() || a.g.Quiet || a.console.Out.Machine() {
+		return
+	}
+	for query := (&wirepb.AttachmentsQuery{Item: grant.Key}); ; {
+		answer, _, err := b.Attachments(ctx, query, client.ReadOptions{})
+		if err != nil {
+			a.console.Warn("warning: the files of %s could not be listed: %v", grant.Key, err)
+		}
+		for _, row := range answer.GetRows() {
+			if row.Withheld {
+				a.console.Warn("warning: your token does not reach the files of %s", row.Prerequisite)
+			} else {
+				a.console.Suggest("to fetch $files: {get $ref --download .}", transfer.Text(row.Attachments), row.Ref)
+			}
+		}
+		if query.After = answer.GetNext(); query.After == "" {
+			return
+		}
 	}
 }
 
@@ -277,10 +304,11 @@ func (a *app) completeCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var result, resultsKey string
 	var text bool
-	var cites []string
+	var cites, attach []string
 	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item and store its result",
 		Long: `Nobody can claim a finished item until it is reopened. Inside a command of work or run, KEY
-defaults to the command's item.`,
+defaults to the command's item. Its result then also gets the files in $RAFTBOARD_OUT. If the store
+stays unavailable, complete postpones that item and fails.`,
 		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
 raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 		Args: keyOrOwnItem,
@@ -295,9 +323,10 @@ raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 				}
 				op.Result = raw
 			}
-			return a.lease(ctx, "completed", key, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
+			return a.complete(ctx, op, attach)
 		}})
 	lease.Declare(c.Flags())
+	transfer.AttachFlag(c.Flags(), &attach)
 	cli.CiteFlag(c.Flags(), &cites)
 	c.Flags().StringVar(&result, "result", "", "store this result: JSON, @FILE, or - for standard input")
 	c.Flags().StringVar(&resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")

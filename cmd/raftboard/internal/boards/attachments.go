@@ -1,0 +1,125 @@
+package boards
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) attachmentsCommand() *cobra.Command {
+	var request wirepb.CheckAttachmentsRequest
+	check := cli.Leaf(cli.Verb{Use: "check [BOARD]", Short: "Name the attached files that the store has lost (operators only)",
+		Long: `It checks all boards unless you name one, and exits with 1 if a file is missing or damaged. After a
+restore into a new cluster, it also copies the files that the store has under the old cluster's id.`,
+		Example: `raftboard attachments check --verify`,
+		Args:    cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if request.Board = cli.First(args); len(args) == 0 && a.g.Typed("board") {
+				request.Board = a.g.Board
+			}
+			total, err := a.checkAttachments(ctx, &request)
+			if err != nil {
+				return err
+			}
+			view := render.View{Text: checkedText(total)}
+			problems := []jsonform.Object{}
+			for _, p := range total.Problems {
+				view.Names = append(view.Names, p.Ref)
+				problems = append(problems, append(jsonform.Obj("board", p.Board, "ref", p.Ref, "problem", p.Problem), jsonform.Attachment(p.Attachment)...))
+			}
+			view.SetList(jsonform.Obj("files", total.Files, "copied", total.Copied, "problems", problems), "problems")
+			return cmp.Or(a.console.Out.Print(view), a.lostFiles("", len(problems)))
+		}})
+	check.Flags().BoolVar(&request.Verify, "verify", false, "also read every byte, and compare it with its checksum")
+	check.Flags().BoolVar(&request.AcceptStore, "accept-store", false, "use this store from now on, although it is not the one that had the cluster's files")
+	check.ValidArgsFunction = a.completer.Boards
+	return cli.Noun(cli.Verb{Use: "attachments", Short: "Check the store that holds the attached files",
+		Long:    `post, set, append, complete and edit attach files with --attach. get and results fetch them with --download.`,
+		Example: `raftboard attachments check`}, check)
+}
+
+func (a *app) checkAttachments(ctx context.Context, request *wirepb.CheckAttachmentsRequest) (*wirepb.CheckAttachmentsResponse, error) {
+	c, err := a.remote.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	progress := a.console.NewProgressLine()
+	defer a.console.ShowProgress("")
+	total, err := c.CheckAttachments(ctx, request, func(r *wirepb.CheckAttachmentsResponse) {
+		if r.Files > 0 {
+			progress.Update("checking attached files: %d of %d", r.Checked, r.Files)
+		}
+	})
+	return total, cli.Refused(err)
+}
+
+func checkedText(total *wirepb.CheckAttachmentsResponse) string {
+	lines := []string{"checked " + cli.CountOf(total.Files, "attached file")}
+	if total.Copied > 0 {
+		lines[0] += fmt.Sprintf(", and copied %d from another cluster", total.Copied)
+	}
+	for _, p := range total.Problems {
+		lines = append(lines, fmt.Sprintf("%s: %q of %s on board %s", p.Problem, p.Attachment.GetName(), p.Ref, p.Board))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (a *app) lostFiles(lead string, n int) error {
+	if n == 0 {
+		return nil
+	}
+	return &exitcode.Error{Status: exitcode.Other, Msg: lead + "the store has no sound copy of " + cli.CountOf(n, "file"),
+		Hint: a.console.Hint("copy the store's backup into it, or attach the same content to any key; then run {attachments-check --verify}")}
+}
+
+// checkRestored looks for the files of boards that have just been restored.
+func (a *app) checkRestored(ctx context.Context, boards []string) error {
+	lost := 0
+	for _, name := range boards {
+		total, err := a.checkAttachments(ctx, &wirepb.CheckAttachmentsRequest{Board: name})
+		if err != nil {
+			a.console.WarnOfLoss("%s", a.console.Hint("the restore is complete, but its files were not checked; to do that: {attachments-check}"))
+			return err
+		}
+		say := a.console.Warn
+		if lost += len(total.Problems); len(total.Problems) > 0 {
+			say = a.console.WarnOfLoss
+		}
+		say("board %s: %s", name, checkedText(total))
+	}
+	return a.lostFiles("the restore is complete, but ", lost)
+}
+
+// references are the sizes of the different files that a backup names, by their hashes.
+type references map[string]uint64
+
+func (refs references) take(r *boardpb.SnapshotRecord) error {
+	for _, f := range slices.Concat(r.GetEntry().GetAttachments(), r.GetFiring().GetAttachments(), r.GetItemReview().GetOffer().GetAttachments()) {
+		refs[f.Sha256] = f.Size
+	}
+	return nil
+}
+
+// noteReferences keeps anybody from taking a backup for a copy of the attached files. It adds their number to the answer.
+func (a *app) noteReferences(refs references, answer render.Object) render.Object {
+	if len(refs) == 0 {
+		return answer
+	}
+	bytes := uint64(0)
+	for _, size := range refs {
+		bytes += size
+	}
+	a.console.Warn("note: this copy holds only references to %s (%s); back up the store of attachments too", cli.CountOf(len(refs), "attached file"), render.Bytes(bytes))
+	return append(answer, render.Obj("referenced_files", len(refs), "referenced_bytes", bytes)...)
+}

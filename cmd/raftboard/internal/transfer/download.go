@@ -1,0 +1,137 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+)
+
+// DownloadFlag declares --download. An empty variable must not turn it off.
+func DownloadFlag(flags *pflag.FlagSet, dir *string, usage string) {
+	flags.Func("download", usage, func(text string) error {
+		if *dir = text; text == "" {
+			return errors.New("name a directory, such as . for the current one")
+		}
+		return nil
+	})
+}
+
+// Version is a version whose files go below Key.
+type Version struct {
+	Key, Ref string
+	Files    []*boardpb.Attachment
+}
+
+// Downloader writes files to DIR/KEY/NAME, and goes on past those that it cannot get. A nil one does nothing.
+type Downloader struct {
+	meter
+	board    *client.Board
+	dir      string
+	taken    map[string]occupant // by KEY/NAME in lower case, because many file systems ignore the case
+	failures []string
+}
+
+type occupant struct{ key, name, sha256 string }
+
+// NewDownloader makes the directory, so that a wrong one shows before any wait. It returns nil if dir is "".
+func NewDownloader(console *cli.Console, b *client.Board, dir string) (*Downloader, error) {
+	if dir == "" {
+		return nil, nil
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return nil, exitcode.Usagef("--download names a directory that you may write to", "%v", err)
+	}
+	return &Downloader{meter: meter{console: console, verb: "downloading"}, board: b, dir: dir, taken: map[string]occupant{}}, nil
+}
+
+// Fetch downloads the files of some versions. It fails only if further files would fail too.
+func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
+	if d == nil {
+		return nil
+	}
+	defer d.erase()
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(AtOnce)
+	var steps []func() error
+	for _, v := range versions {
+		for _, f := range v.Files {
+			if below, wanted := d.place(v, f); wanted {
+				d.expect(f.Size)
+				steps = append(steps, func() error { return d.fetch(ctx, v.Ref, f, below) })
+			}
+		}
+	}
+	for _, step := range steps {
+		group.Go(step)
+	}
+	return cli.Refused(group.Wait())
+}
+
+// place chooses the directory of a file, because another that this command fetches may have its usual place.
+func (d *Downloader) place(v Version, f *boardpb.Attachment) (below string, wanted bool) {
+	own := occupant{v.Key, f.Name, f.Sha256}
+	for _, below := range []string{v.Key, v.Ref} {
+		path := strings.ToLower(below + "/" + f.Name)
+		switch other, taken := d.taken[path]; {
+		case other == own:
+			return "", false
+		case taken:
+			continue
+		case below != v.Key:
+			d.console.Warn("note: %q of %s goes to %s, because another file has its place", f.Name, v.Ref, filepath.Join(d.dir, below))
+		}
+		d.taken[path] = own
+		return below, true
+	}
+	d.failures = append(d.failures, fmt.Sprintf("%s %q: other names differ from it only in letter case", v.Ref, f.Name))
+	return "", false
+}
+
+func (d *Downloader) fetch(ctx context.Context, ref string, f *boardpb.Attachment, below string) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	err := d.board.DownloadAll(ctx, ref, []*boardpb.Attachment{f}, d.dir, below, d.options())
+	if err == nil || ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable || errors.Is(err, syscall.ENOSPC) {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.console.ShowProgress("")
+	d.console.Warn("warning: %q of %s cannot be downloaded", f.Name, ref) // a command that follows may never end
+	d.failures = append(d.failures, fmt.Sprintf("%s %q: %v", ref, f.Name, cli.Refused(err)))
+	return nil
+}
+
+// Finish sums up a command that has ended with err, and returns its final error.
+func (d *Downloader) Finish(err error) error {
+	switch {
+	case d == nil:
+	case len(d.failures) > 0:
+		slices.Sort(d.failures)
+		text := cli.CountOf(len(d.failures), "file") + " could not be downloaded:\n  " + strings.Join(d.failures, "\n  ")
+		if err == nil {
+			return &exitcode.Error{Status: exitcode.Other, Msg: text,
+				Hint: "move away what is in their place, or repair a lost file by attaching the same content to any key; a second run fetches only these"}
+		}
+		d.console.WarnOfLoss("warning: %s", text)
+	case err == nil && d.files == 0:
+		d.console.Suggest("note: there were no files to download; {history KEY} shows those of each version, such as an item's input")
+	case err == nil:
+		d.console.Warn("downloaded %s to %s", d.Sum(), d.dir)
+	}
+	return err
+}

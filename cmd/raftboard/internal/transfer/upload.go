@@ -1,0 +1,192 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+)
+
+// Uploader sends files a few at a time, in the order in which they were added, and each of them once.
+type Uploader struct {
+	meter
+	// Patience is how long a file may wait for the store, or for room on the board.
+	Patience time.Duration
+
+	board    *client.Board
+	settings *boardpb.BoardSettings
+	queue    []*Upload
+	known    map[uploadID]*Upload
+	warned   sync.Once
+}
+
+type uploadID struct {
+	File
+	onlyHash bool
+}
+
+// Upload is a file in the queue of an Uploader.
+type Upload struct {
+	uploadID
+	done   chan struct{}
+	stored *boardpb.Attachment
+	err    error
+}
+
+// NewUploader takes the limits from the board's settings.
+func NewUploader(console *cli.Console, b *client.Board, settings *boardpb.BoardSettings) *Uploader {
+	return &Uploader{meter: meter{console: console, verb: "uploading"}, board: b, settings: settings, known: map[uploadID]*Upload{}}
+}
+
+// CheckSizes refuses files that are too large for one version, beside those that it keeps.
+func (u *Uploader) CheckSizes(files []File, kept ...*boardpb.Attachment) error {
+	check := func(what string, size uint64, setting string, limit uint64) error {
+		if size <= limit {
+			return nil
+		}
+		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("%s %d bytes, and the limit is %d (%s)", what, size, limit, render.Bytes(limit)),
+			u.console.Hint("attach less, or an operator raises the limit with {board-settings $setting=$size}", setting, size))
+	}
+	total := uint64(0)
+	for _, f := range kept {
+		total += f.Size
+	}
+	for _, f := range files {
+		if err := check(fmt.Sprintf("%q has", f.Path), f.Size, "max_attachment_bytes", cmp.Or(u.settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes)); err != nil {
+			return err
+		}
+		total += f.Size
+	}
+	return check("the files together have", total, "max_item_attachment_bytes", cmp.Or(u.settings.GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes))
+}
+
+// CheckRoom refuses a queue of which the board would take only a part. The node refuses a single file in time.
+func (u *Uploader) CheckRoom(ctx context.Context) error {
+	if u.files < 2 || u.Patience > 0 {
+		return nil
+	}
+	stats, _, err := u.board.Stats(ctx, client.ReadOptions{})
+	if err != nil && !errors.Is(err, client.ErrForbidden) { // a token for some keys learns only the limit
+		return cli.Refused(err)
+	}
+	limit := cmp.Or(u.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes)
+	if left := limit - min(limit, stats.GetAttachmentBytes()); uint64(u.total) > left {
+		return cli.Refusal(boardpb.Code_CODE_LIMIT_ATTACHMENTS,
+			fmt.Sprintf("%s do not fit, because the board has room for at most %s; nothing was sent", u.Sum(), render.Bytes(left)),
+			u.console.Hint("remove finished items with {purge-done PATTERN}, or an operator raises the limit with {board-settings max_board_attachment_bytes=SIZE}"))
+	}
+	return nil
+}
+
+// Add queues files, before Start. With onlyHash they are not sent, and so get no ticket.
+func (u *Uploader) Add(files []File, onlyHash bool) (uploads []*Upload) {
+	for _, f := range files {
+		id := uploadID{f, onlyHash}
+		if u.known[id] == nil {
+			u.known[id] = &Upload{uploadID: id, done: make(chan struct{})}
+			if u.queue = append(u.queue, u.known[id]); !onlyHash {
+				u.expect(f.Size)
+			}
+		}
+		uploads = append(uploads, u.known[id])
+	}
+	return uploads
+}
+
+// Start works through the queue until stop is called. After a failure it starts no further file.
+func (u *Uploader) Start(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := concurrent.Start(func() error {
+		group, healthy := errgroup.WithContext(ctx)
+		group.SetLimit(AtOnce)
+		for _, one := range u.queue {
+			if one.err = context.Cause(healthy); one.err != nil {
+				close(one.done)
+				continue
+			}
+			group.Go(func() error {
+				defer close(one.done)
+				if one.onlyHash {
+					one.stored, one.err = one.hash()
+				} else {
+					one.stored, one.err = u.send(ctx, one.File)
+				}
+				return one.err
+			})
+		}
+		return group.Wait()
+	})
+	return func() {
+		cancel()
+		_ = ended() // each Upload has its error
+		u.erase()
+	}
+}
+
+func (u *Uploader) send(ctx context.Context, f File) (*boardpb.Attachment, error) {
+	in, err := os.Open(f.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = in.Close() }()
+	before, err := in.Stat() // hours may have passed since it was found
+	if err != nil {
+		return nil, err
+	}
+	for opts, deadline := u.options(), time.Now().Add(u.Patience); ; {
+		stored, err := u.board.Upload(ctx, f.Name, in, before.Size(), opts)
+		if more, _ := in.ReadAt(make([]byte, 1), before.Size()); err == nil && more > 0 {
+			return nil, fmt.Errorf("%q is longer than its size said; attach a copy of it, to which nothing writes", f.Path)
+		}
+		if !CannotStore(err) || time.Until(deadline) <= 0 {
+			return stored, err
+		}
+		u.warned.Do(func() {
+			u.erase()
+			u.console.Warn("warning: trying again for up to %v: %s", u.Patience.Round(time.Second), u.console.ErrorText(err))
+		})
+		if err := concurrent.Sleep(ctx, min(2*time.Second, time.Until(deadline))); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// CannotStore tells whether an upload has failed for a reason that passes, and that is no fault of the file.
+func CannotStore(err error) bool {
+	return errors.Is(err, client.ErrStoreUnavailable) || errors.Is(err, client.ErrLimitAttachments)
+}
+
+// Arrived tells whether Await would succeed at once.
+func Arrived(uploads []*Upload) bool {
+	return !slices.ContainsFunc(uploads, func(one *Upload) bool {
+		select {
+		case <-one.done:
+			return one.err != nil
+		default:
+			return true
+		}
+	})
+}
+
+// Await returns what a write needs in order to attach the files.
+func Await(uploads []*Upload) (stored []*boardpb.Attachment, err error) {
+	for _, one := range uploads {
+		if <-one.done; one.err != nil {
+			return nil, one.err
+		}
+		stored = append(stored, one.stored)
+	}
+	return stored, nil
+}

@@ -1,0 +1,139 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// findFiles checks the files of every row. Those in common go with each.
+func (c *backlogCheck) findFiles(list *postList, common []transfer.File) error {
+	limits, files := transfer.NewUploader(c.a.console, c.board, c.settings), make([][]transfer.File, list.Len())
+	for i := range files {
+		item, err := list.Item(i)
+		if err == nil {
+			files[i], err = transfer.Find(transfer.Names(item.Attachments), common...)
+		}
+		if e, is := errors.AsType[*exitcode.Error](err); is {
+			err = cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, e.Msg, e.Hint+`; a cell holds one path, one on each line, or a list such as ["a.pdf","b.pdf"]`)
+		}
+		if err = cmp.Or(err, limits.CheckSizes(files[i]), list.ctx.Err()); err != nil {
+			return &client.ItemError{Index: i, Err: err}
+		}
+		if len(files[i]) > 0 {
+			list.files = files
+		}
+	}
+	return nil
+}
+
+// placeholders take as much room in a request as the files will.
+func placeholders(files []transfer.File) (list []*boardpb.Attachment) {
+	for _, f := range files {
+		digits := strings.Repeat("0", 64)
+		list = append(list, &boardpb.Attachment{Name: f.Name, Size: f.Size, Sha256: digits, Ticket: digits})
+	}
+	return list
+}
+
+// postWithFiles uploads only for the rows that the board lacks. If it removes an item meanwhile, it refuses that
+// row for the want of a ticket. Another pass then uploads the files.
+func (c *backlogCheck) postWithFiles(ctx context.Context, list *postList, opts client.PostAllOptions) (client.Posted, error) {
+	if err := transfer.CheckKey(ctx, c.board, list.keys.first); err != nil {
+		return client.Posted{}, err
+	}
+	for earlier, refusedRow := 0, -1; ; {
+		posted, err := c.postPass(ctx, list, opts, refusedRow < 0)
+		posted.New, posted.Existing = posted.New+earlier, max(0, posted.Existing-earlier)
+		row, named := errors.AsType[*client.ItemError](err)
+		if e, is := errors.AsType[*client.Error](err); !is || !named || e.Result.GetField() != "ticket" || row.Index == refusedRow {
+			return posted, err
+		}
+		earlier, refusedRow = posted.New, row.Index
+	}
+}
+
+// postPass posts each row as soon as its files, and those of the rows before it, have arrived. The files of a row that
+// was posted before are only hashed, so that the board can tell whether they differ.
+func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client.PostAllOptions, first bool) (client.Posted, error) {
+	u, uploads := transfer.NewUploader(c.a.console, c.board, c.settings), make([][]*transfer.Upload, list.Len())
+	u.Patience = opts.WaitForRoom
+	explain := opts.CheckIndexes
+	opts.CheckIndexes = func(unsent []int) error {
+		onBoard, err := c.rowsOnBoard(ctx, list)
+		if err != nil {
+			return err
+		}
+		isUnsent := make([]bool, list.Len())
+		for _, i := range unsent {
+			isUnsent[i] = true
+		}
+		for i, files := range list.files {
+			if !isUnsent[i] { // the board skips such a row even after a purge, but not if somebody has deleted it
+				uploads[i] = u.Add(files, onBoard[i] || first)
+			}
+		}
+		for _, i := range unsent {
+			uploads[i] = u.Add(list.files[i], onBoard[i])
+		}
+		if !first {
+			return nil
+		}
+		return cmp.Or(explain(unsent), u.CheckRoom(ctx))
+	}
+	var stop func()
+	opts.Ready = func(batch []*boardpb.Item, indexes []int) (_ []*boardpb.Item, err error) {
+		if stop == nil { // only now have all checks passed
+			stop = u.Start(ctx)
+		}
+		for n, i := range indexes {
+			if n > 0 && !transfer.Arrived(uploads[i]) {
+				return batch[:n], nil
+			}
+			if batch[n].Attachments, err = transfer.Await(uploads[i]); err != nil {
+				return nil, &client.ItemError{Index: i, Err: err}
+			}
+		}
+		return batch, nil
+	}
+	posted, err := c.board.PostFunc(ctx, list.Len(), list.item, opts)
+	if stop != nil {
+		stop()
+	}
+	if err == nil && opts.DryRun {
+		c.a.console.Warn("would upload %s", u.Sum())
+	} else if err == nil {
+		c.a.console.Warn("uploaded %s", u.Sum())
+	}
+	return posted, err
+}
+
+func (c *backlogCheck) rowsOnBoard(ctx context.Context, list *postList) ([]bool, error) {
+	rows, onBoard := map[string]int{}, make([]bool, list.Len())
+	for i, item := range list.all() {
+		if len(item.Attachments) > 0 {
+			rows[item.Key] = i
+		}
+	}
+	for keys := range slices.Chunk(slices.Sorted(maps.Keys(rows)), cli.ListPage) {
+		for page, err := range c.board.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: list.keys.String(), Keys: keys, Unfinished: true}, client.ReadOptions{}) {
+			if err != nil {
+				return nil, err
+			}
+			for _, item := range page.Items {
+				onBoard[rows[item.Key]] = item.PostedPos > 0 || len(item.Input) > 0 // a key that was only claimed is no item
+			}
+		}
+	}
+	return onBoard, list.err
+}
