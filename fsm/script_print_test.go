@@ -78,6 +78,9 @@ func (s *script) value(d protoreflect.FieldDescriptor, v protoreflect.Value) str
 	case strings.HasSuffix(name, "_ms"):
 		return span(v.Int())
 	case d.Kind() == protoreflect.StringKind:
+		if strings.HasPrefix(v.String(), strings.Repeat("0", 28)) { // from fileShorthand
+			return "…" + strings.TrimLeft(v.String(), "0")
+		}
 		return s.names(v.String())
 	}
 	return fmt.Sprint(v.Interface())

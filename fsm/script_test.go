@@ -235,7 +235,7 @@ func (s *script) command(toks []string) (r *boardpb.Result, logged bool, err err
 		cmd.Loop = s.loopID(toks[1])
 		s.identify(cmd, c)
 	}
-	cmd.Hooked = s.hooked(c)
+	cmd.Hooked, cmd.TakesAttachments = s.hooked(c), c.opt("files") == "yes"
 	s.operation(cmd, c)
 	if isCluster(cmd) && cmd.Board == s.board {
 		cmd.Board = state.ClusterBoard
@@ -270,7 +270,7 @@ func remembered(r *boardpb.Result) *boardpb.Result {
 		Author: r.Author, Holder: r.Holder, HolderLoop: r.HolderLoop, RetryAfterMs: r.RetryAfterMs, Attempts: r.Attempts, OldestRev: r.OldestRev, ExpiresTMs: r.ExpiresTMs, Renewed: r.Renewed, Late: r.Late, DurationMs: r.DurationMs,
 		Loop: r.Loop, FailedGuard: r.FailedGuard, FailedOp: r.FailedOp,
 		Field: r.Field, Incarnation: r.Incarnation, Next: r.Next, Limit: r.Limit,
-		Tally: r.Tally, Needs: r.Needs, YourLease: r.YourLease}
+		Tally: r.Tally, Needs: r.Needs, YourLease: r.YourLease, HasAttachments: r.HasAttachments, Attachments: r.Attachments}
 	if r.Outcome != boardpb.Outcome_OUTCOME_UNSPECIFIED {
 		c.Key = r.Key
 	}
@@ -281,7 +281,8 @@ func remembered(r *boardpb.Result) *boardpb.Result {
 		c.Value = nil // it may have been staged by the txn itself, and is nowhere
 	}
 	for _, one := range r.Results {
-		c.Results = append(c.Results, &boardpb.Result{Outcome: one.Outcome, Key: one.Key, Version: one.Version, Generation: one.Generation})
+		c.Results = append(c.Results, &boardpb.Result{Outcome: one.Outcome, Key: one.Key, Version: one.Version, Generation: one.Generation,
+			HasAttachments: one.HasAttachments})
 		if one.Field == boardpb.FieldOffered {
 			c.Results[len(c.Results)-1].Field = one.Field
 		}

@@ -142,7 +142,7 @@ func (m *machine) expire(c *boardpb.Command) {
 		// Claims that wait are served first, so it may take several items until one is left for this claim.
 		for more := next != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
 			x = s.BeginTxn(c.Board, nil)
-			more = board.FreeCandidateFor(x, next, state.Principal(c.Actor))
+			more = board.FreeCandidateFor(x, next, x.Claimant(state.Principal(c.Actor), c.TakesAttachments))
 			m.expireOn(x, c.Board, nil)
 		}
 	}

@@ -20,6 +20,11 @@ const (
 	fieldBoardBytes = "max_board_attachment_bytes"
 )
 
+// newerWorkers is whom an item with files is assigned to, for a caller that does not know attachments.
+const newerWorkers = "workers that know attachments"
+
+func claimant(x *state.Txn) string { return x.Claimant(Caller(x), x.Command().TakesAttachments) }
+
 func attaches[O interface{ GetAttachments() []*boardpb.Attachment }](o O) bool {
 	return len(o.GetAttachments()) > 0
 }
@@ -109,6 +114,11 @@ func jobMayGetFiles(x *state.Txn, l *boardpb.Lease) bool {
 // explainFiles words the refusals about files. The message is empty for any other answer.
 func explainFiles(r *boardpb.Result) (message, hint string) {
 	switch {
+	case r.Field == boardpb.FieldAssigned && r.Holder == newerWorkers:
+		if message = r.Key + " has files"; r.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT {
+			message = "nothing to claim: the ready items of " + r.Key + " have files"
+		}
+		return message + ", which only " + newerWorkers + " can take", "upgrade this worker; over HTTP, send the header Raftboard-Attachments: true and download the files"
 	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == fieldTicket:
 		return fmt.Sprintf("file %d of %s does not match an upload that the cluster still has", r.Got, r.Key),
 			"upload the file again, and pass on the size, sha256 and ticket that the upload gives"

@@ -42,8 +42,8 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 	}
 	var first *boardpb.Lease
 	x.AsIfFull(wantedRules(x), func() { // the room that the completion has made goes to a waiting claim
-		first = x.LeaseBefore(x.FirstClaimable(p, spaces, Caller(x), 0))
-		x.StagedClaimable(Caller(x), func(l *boardpb.Lease) { // the completion may have unblocked it
+		first = x.LeaseBefore(x.FirstClaimable(p, spaces, claimant(x), 0))
+		x.StagedClaimable(claimant(x), func(l *boardpb.Lease) { // the completion may have unblocked it
 			if p.Match(l.Key) && (first == nil || state.CompareQueued(l, first) < 0) {
 				first = l
 			}

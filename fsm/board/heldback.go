@@ -37,14 +37,19 @@ func isHeldBack(r *boardpb.Result) bool {
 
 // describePassedOver adds to an answer without an item why the ready ones did not count, and whether more will come.
 func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces []*state.Space) {
-	if x.RuleCount() == 0 && r.Counts.Assigned == 0 {
+	if x.RuleCount() == 0 && r.Counts.Assigned == 0 && !x.HasAttachments() {
 		return
 	}
 	r.Open = x.IsOpen(p)
 	if r.Counts.Ready == 0 {
 		return
 	}
-	if describeHold(x, r, x.PatternHold(p, spaces, Caller(x))); r.Field == "" && r.Counts.Assigned > 0 {
+	if describeHold(x, r, x.PatternHold(p, spaces, claimant(x))); r.Field != "" {
+		return
+	}
+	if x.HasAttachments() && !x.Command().TakesAttachments && x.FirstClaimable(p, spaces, x.Claimant(Caller(x), true), 0) != x.FirstClaimable(p, spaces, Caller(x), 0) {
+		r.Field, r.Holder = boardpb.FieldAssigned, newerWorkers
+	} else if r.Counts.Assigned > 0 {
 		r.Field = boardpb.FieldAssigned
 	}
 }
@@ -57,7 +62,7 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	}
 	r.Open = x.Command().GetClaimNext() != nil && x.IsOpen(p)
 	if spaces, _ := leasedSpaces(x.Schema(), p); isHeldBack(r) {
-		if hold := x.PatternHold(p, spaces, Caller(x)); hold.Why == r.Field {
+		if hold := x.PatternHold(p, spaces, claimant(x)); hold.Why == r.Field {
 			r.Rule = hold.Rule.Pattern
 		}
 	}
@@ -108,5 +113,5 @@ func wantedRules(x *state.Txn) []state.Pattern {
 func nextFor(x *state.Txn, w *boardpb.Wait) string {
 	p, _ := state.ParsePattern(w.Next.Pattern) // checked when it was claimed
 	spaces, _ := leasedSpaces(x.Schema(), p)
-	return x.FirstClaimable(p, spaces, state.Waiter(w), 0)
+	return x.FirstClaimable(p, spaces, x.Claimant(state.Waiter(w), w.TakesAttachments), 0)
 }

@@ -112,6 +112,9 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	if l.Pending() && !l.MayGoTo(me.principal) {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: boardpb.FieldAssigned, Holder: l.Assignee}
 	}
+	if l.Pending() && l.HasAttachments && !x.Command().TakesAttachments && !me.holds(l) {
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: boardpb.FieldAssigned, Holder: newerWorkers}
+	}
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: boardpb.FieldCancelled, Reason: l.Reason}

@@ -29,7 +29,7 @@ func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pat
 		return better != nil
 	}
 	if leaves(key) {
-		key = x.FirstClaimableExcept(p, spaces, Caller(x), o.After, leaves)
+		key = x.FirstClaimableExcept(p, spaces, claimant(x), o.After, leaves)
 	}
 	if key == "" {
 		return passedOver(o, boardpb.FieldLeftToOthers, askAgainMs)

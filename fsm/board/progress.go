@@ -64,6 +64,24 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 	return out, nil
 }
 
+// BehindAttachments is what a worker that does not know attachments must add to ForOthers: the pending items of a valid
+// pattern that have files, or that wait for one that has. On a board with files it reads all pending items.
+func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
+	if !b.HasAttachments() {
+		return 0
+	}
+	p, _ := state.ParsePattern(pattern)
+	stuck, behind := newStuckFinder(b), newStuckFinder(b)
+	behind.files = true
+	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
+		if l.Pending() && l.MayGoTo(principal) && stuck.cause(l) == nil && (l.HasAttachments || behind.cause(l) != nil) {
+			n++
+		}
+		return true
+	})
+	return n
+}
+
 // add notes what keeps an item from the caller. cause is what it waits for in vain, or nil.
 func (p *Progress) add(l, cause *boardpb.Lease, principal string) {
 	switch {

@@ -23,7 +23,7 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 	if !x.AtLevel(state.Level2) {
 		return scanNext(x, o, p, spaces)
 	}
-	if key := x.FirstClaimable(p, spaces, Caller(x), o.After); key != "" {
+	if key := x.FirstClaimable(p, spaces, claimant(x), o.After); key != "" {
 		return grantOrPassOver(x, o, key, p, spaces)
 	}
 	return nothing(x, p, spaces, 0)
@@ -45,7 +45,7 @@ func FreeCandidateFor(x *state.Txn, o *boardpb.ClaimNext, principal string) (fre
 		return false
 	}
 	x.DueItems(func(d state.Deadline) bool {
-		if !p.Match(d.ID) || d.Kind == state.DeadlineDelay && (x.HoldOn(d.ID).Why != "" || !x.Lease(d.ID).MayGoTo(principal)) {
+		if !p.Match(d.ID) || d.Kind == state.DeadlineDelay && (x.HoldOn(d.ID).Why != "" || !state.InAudience(state.Audience(x.Lease(d.ID)), principal)) {
 			return true
 		}
 		endIfDue(x, d.ID)

@@ -42,7 +42,7 @@ func Serve(x *state.Txn, keys []string) (rest []string) {
 func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		return l.Assignee != "" && x.AwaitedByName(key)
+		return state.Audience(l) != "" && x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
 		return x.AwaitedByPattern(key) || x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
@@ -68,10 +68,10 @@ func (s *server) serve(key string) (finished bool) {
 			return true
 		}
 		l := x.Lease(key)
-		if l.GetAssignee() != "" && !planted.Bug("M50") {
-			w = s.patterns.First(key, l.Assignee)
+		if state.Audience(l) != "" && !planted.Bug("M50") {
+			w = s.patterns.First(key, state.Audience(l))
 		}
-		if !x.Claimable(l, l.GetAssignee()) {
+		if !x.Claimable(l, state.Audience(l)) {
 			w = nil
 		}
 		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.

@@ -12,6 +12,8 @@ import (
 type stuckFinder struct {
 	board  *state.Board
 	causes map[obstruction]*boardpb.Lease // nil: it is not stuck
+
+	files bool // a pending item with files is a cause too
 }
 
 // obstruction is something that an item waits for: an item that must be done, or an entry of after.
@@ -62,14 +64,22 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 // expand returns a cause, or else what may lead to one.
 func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruction) {
 	if o.isAfter {
+		if p, _ := state.ParsePattern(o.name); f.files {
+			f.board.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
+				if l.HasAttachments && state.Covers(p, l) {
+					cause = state.CloneLease(l)
+				}
+				return cause == nil
+			})
+		}
 		eachCovered(f.board, o.name, boardpb.ItemStatus_ITEM_STATUS_BLOCKED, func(l *boardpb.Lease) bool {
 			rest = append(rest, obstruction{name: strings.Clone(l.Key)})
 			return true
 		})
-		return nil, rest
+		return cause, rest
 	}
 	l := f.board.Lease(o.name)
-	if l.State == parked || unmatchedPattern(f.board, l) != "" {
+	if l.State == parked || f.files && l.HasAttachments || unmatchedPattern(f.board, l) != "" {
 		return l, nil
 	}
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
@@ -82,6 +92,10 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 		rest = append(rest, obstruction{entry, true})
 	}
 	return nil, rest
+}
+
+func isPending(s boardpb.ItemStatus) bool {
+	return !s.Unclaimable() || s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 }
 
 // unmatchedPattern is a pattern that an item comes after, if no item has matched it and no open queue promises one.

@@ -76,6 +76,7 @@ func enqueue(x *state.Txn, w *boardpb.Wait, waitMs int64, r *boardpb.Result) *bo
 	w.Principal, w.ActingFor, w.Credential = c.Actor.GetPrincipal(), c.Actor.GetActingFor(), c.Actor.GetCredential()
 	w.Loop, w.Seq, w.IdempotencyKey, w.CallId = c.Loop, c.Seq, c.IdempotencyKey, c.CallId
 	w.UntilTMs, w.TMs, w.WallMs = x.T()+waitMs, x.T(), x.Wall()
+	w.TakesAttachments = c.TakesAttachments
 	x.PutWait(w)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_PENDING, Key: r.Key, Holder: r.Holder,
 		ExpiresTMs: r.ExpiresTMs, ExpiresInMs: r.ExpiresInMs}
@@ -97,7 +98,7 @@ func passes(r *boardpb.Result) bool {
 // command is the claim that a wait is of, as its loop sent it.
 func command(x *state.Txn, w *boardpb.Wait) *boardpb.Command {
 	c := &boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: w.Principal, ActingFor: w.ActingFor}, Loop: w.Loop,
-		Seq: w.Seq, IdempotencyKey: w.IdempotencyKey, CallId: w.CallId}
+		Seq: w.Seq, IdempotencyKey: w.IdempotencyKey, CallId: w.CallId, TakesAttachments: w.TakesAttachments}
 	switch {
 	case w.Next != nil:
 		c.Op = &boardpb.Command_ClaimNext{ClaimNext: w.Next}

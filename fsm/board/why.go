@@ -169,7 +169,7 @@ func tried(attempts uint32) string {
 func whyWaits(b *state.Board, key string) (rows []WhyRow) {
 	n, l := 0, b.Lease(key)
 	b.Waits(func(w *boardpb.Wait) bool {
-		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) {
+		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) || l.GetHasAttachments() && !w.TakesAttachments {
 			return true
 		}
 		if n++; n <= whyWaiting {

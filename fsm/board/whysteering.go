@@ -109,6 +109,9 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.GetAssignee() != "" && l.State != done {
 		rows = append(rows, WhyRow{What: "assigned", Who: l.Assignee, About: "nobody else can claim it", Wording: hint.New("{unassign $key}", key)})
 	}
+	if l.GetHasAttachments() && l.State == free {
+		rows = append(rows, WhyRow{What: "files", About: "its input has files, so only " + newerWorkers + " can claim it; older ones pass over it"})
+	}
 	if hold := b.HoldOn(key); hold.Why != "" && (l == nil || l.State == free) {
 		row := WhyRow{What: "limited", Who: hold.Rule.Author, Since: hold.Rule.WallMs, About: holdText(hold), Wording: hint.New("{queue-list}")}
 		if hold.Why == boardpb.FieldPaused {

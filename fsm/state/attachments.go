@@ -139,6 +139,12 @@ func (x *Txn) HasAttachments() bool { return x.b.references.byKey.Len() > 0 || x
 // HasAttachments tells whether the board refers to any file.
 func (b *Board) HasAttachments() bool { return treesOf(b).references != nil }
 
+// HoldsTickets tells that an edit with files is in progress. Its stored command is the only record of a board with tickets.
+// The board may be nil.
+func (b *Board) HoldsTickets() bool {
+	return b != nil && !followUpTable.all(b.published, func(f *boardpb.FollowUp) bool { return len(editedFiles(f)) == 0 })
+}
+
 // Attachments lists every reference of the board with its key@version, whatever the reader's scope. The ref of a
 // result that is only offered is the item's key, and that of an edit in progress is the key at which it goes on.
 func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {

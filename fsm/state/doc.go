@@ -44,5 +44,6 @@
 //	sharing.go, upload.go, restoretime.go           what loaded records share; the parts and the times of a restore
 //	memory.go, reserve.go                           the memory budget, and what may go beyond it
 //	attachments.go, storedfile.go                   a board's references to files, the cluster's records of them
+//	audience.go                                     which workers may have an item with files
 //	recount.go, bulk.go, byrev.go                   deriving the counts and orders of a whole board
 package state

@@ -82,7 +82,7 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 }
 
 func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
-	in := b.sectionOf(l.Key, l.Assignee)
+	in := b.sectionOf(l.Key, Audience(l))
 	for _, r := range in.rules {
 		r.counts.add(l, sign)
 	}

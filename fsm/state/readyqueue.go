@@ -114,7 +114,12 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	if q.steered.Len() == 0 {
 		return
 	}
-	for _, assignee := range [...]string{"", principal} {
+	bare, takesFiles := strings.CutSuffix(principal, withFiles)
+	audiences := []string{"", bare, withFiles, principal}
+	if !takesFiles {
+		audiences = audiences[:2]
+	}
+	for _, assignee := range audiences {
 		q.steered.Ascend(assignee, func(name string, s *section) bool {
 			to, _, _ := strings.Cut(name, "\x00")
 			if to == assignee {
@@ -247,7 +252,7 @@ func (x *Txn) PatternHold(p Pattern, spaces []*Space, principal string) (h Hold)
 // Claimable tells whether the next claim of a principal may take an item. The queues apply the same three
 // tests to a whole section.
 func (x *Txn) Claimable(l *boardpb.Lease, principal string) bool {
-	return isReady(l) && l.MayGoTo(principal) && x.HoldOn(l.Key).Why == ""
+	return isReady(l) && InAudience(Audience(l), principal) && x.HoldOn(l.Key).Why == ""
 }
 
 // StagedClaimable calls each for the items that this Txn has changed and that a principal may claim.

@@ -58,7 +58,7 @@ func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
 			return staged.lookup(number) != nil
 		}
 		w, _ := table.get(number)
-		return Waiter(w) != assignee
+		return !InAudience(assignee, ws.x.Claimant(Waiter(w), w.TakesAttachments))
 	}
 	ws.x.b.wanted.byPattern.matching(key, func(line *patternLine) {
 		i := ws.passed[lineFor{line, assignee}]

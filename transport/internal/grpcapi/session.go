@@ -23,6 +23,7 @@ import (
 	"raftboard/internal/transfer"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/service"
 	"raftboard/transport/metrics"
@@ -40,6 +41,8 @@ type session struct {
 	actor  *boardpb.Actor // resolved once, when the stream opened
 	stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]
 	packs  bool // the client takes several answers in one message
+
+	knowsAttachments bool
 
 	asks     *asks
 	gets     []*ask // reads that wait for the next fence
@@ -68,7 +71,7 @@ func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionReques
 	f.Logger.Debug("a session opened", "as", actor.Principal, "client", refusal.Clip(strings.Join(md.Get(auth.ClientHeader), " "), 128))
 	ctx, cancel := context.WithCancel(stream.Context())
 	c := &session{
-		BoardFace: f, actor: actor, stream: stream, asks: newAsks(),
+		BoardFace: f, actor: actor, stream: stream, asks: newAsks(), knowsAttachments: query.KnowsAttachments(ctx),
 		answers: make(chan *wirepb.SessionResponse, f.PerSession),
 		calls:   map[uint64]context.CancelFunc{},
 		waiting: map[uint64]bool{}, omitting: map[uint64]bool{},

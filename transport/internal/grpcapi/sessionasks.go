@@ -49,6 +49,9 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 	refused := service.CheckFromClient(cmd)
 	if refused == nil {
 		cmd.Actor = c.actor
+		if c.knowsAttachments && s.MayClaimAttachments(cmd) {
+			cmd.TakesAttachments = true
+		}
 		if !here { // where it is proposed it is checked as well
 			refused = fsm.Check(cmd)
 		}

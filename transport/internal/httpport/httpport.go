@@ -111,7 +111,16 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if time.Since(r.Context().Value(httpConnKey{}).(*httpConn).opened) > limits.ConnAge {
 		w.Header().Set("Connection", "close")
 	}
+	if knowsAttachments(r) {
+		r = r.WithContext(atNewestLevel(r.Context()))
+	}
 	p.gateway.ServeHTTP(w, r)
+}
+
+// knowsAttachments is also true of a model, which reads files with the tools of this node.
+func knowsAttachments(r *http.Request) bool {
+	_, route, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1/boards/"), "/")
+	return strings.EqualFold(r.Header.Get(inprocess.AttachmentsHeader), "true") || r.URL.Path == "/mcp" || strings.HasPrefix(route, "tools/")
 }
 
 func (p *Port) Version() string { return p.Member.Self.Version }

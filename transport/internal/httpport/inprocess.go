@@ -35,6 +35,11 @@ func (c *inProcessConn) incoming(ctx context.Context) context.Context {
 	return metadata.NewIncomingContext(peer.NewContext(ctx, c.peer), c.md)
 }
 
+// atNewestLevel states what a gRPC client of this version would.
+func atNewestLevel(ctx context.Context) context.Context {
+	return metadata.NewIncomingContext(ctx, metadata.Pairs(service.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
+}
+
 // admit checks the rate of calls, and gives the node its own copy of the request.
 func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
 	apply, _ := request.(*wirepb.ApplyRequest)
@@ -77,7 +82,7 @@ func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *
 	began := time.Now()
 	if own.GetDescribe() != nil {
 		// The node would otherwise take the gateway for an old client, and walk the whole board for a digest of level 1.
-		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(service.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
+		ctx = atNewestLevel(ctx)
 	}
 	answer := c.port.Service.Read(ctx, c.actor, own)
 	c.port.Metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))

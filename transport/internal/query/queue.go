@@ -1,6 +1,8 @@
 package query
 
 import (
+	"context"
+
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
@@ -13,12 +15,15 @@ func mayReadKey(b *state.Board, actor *boardpb.Actor, key string) *boardpb.Resul
 	return board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{key}})
 }
 
-func readQueue(b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	progress, refused := board.ProgressFor(b, q.Pattern, state.Principal(actor))
 	if refused != nil {
 		return refused
 	}
 	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck, ForOthers: progress.ForOthers}
+	if !KnowsAttachments(ctx) {
+		out.ForOthers += board.BehindAttachments(b, q.Pattern, state.Principal(actor))
+	}
 	out.Counts.Parked += out.Counts.Cancelled // for older clients
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)

@@ -154,7 +154,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_Desks:
 		answer.Answer = &wirepb.ReadResponse_Desks{Desks: listDesks(b, q.Desks)}
 	case *wirepb.ReadRequest_Queue:
-		return readQueue(b, actor, q.Queue, answer)
+		return readQueue(ctx, b, actor, q.Queue, answer)
 	case *wirepb.ReadRequest_Rules:
 		return readRules(b, actor, q.Rules, answer)
 	case *wirepb.ReadRequest_Endings:

@@ -158,7 +158,7 @@ func textsOf(all []Text, at string, m protoreflect.Message) []Text {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		d := fields.Get(i)
-		if !m.Has(d) {
+		if !m.Has(d) || m.Descriptor().Name() == "Attachment" && d.Name() != "name" { // a rule against secrets would take the hash for one
 			continue
 		}
 		path := at + string(d.Name())

@@ -4,31 +4,24 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
-
-	"google.golang.org/grpc/metadata"
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
 
 // LevelHeader is the metadata in which a caller states the highest feature level that it knows.
 // Without it, a caller gets backups in the form of level 1.
-const LevelHeader = "raftboard-level"
+const LevelHeader = query.LevelHeader
 
 // BackupLevel is the feature level that the caller knows, and whether the View may hold fields beyond it.
 // The caller would drop those from a board file, which then would not match its digest.
 func BackupLevel(ctx context.Context, view *state.View) (level uint32, older bool) {
-	level = 1
-	for _, stated := range metadata.ValueFromIncomingContext(ctx, LevelHeader) {
-		if known, err := strconv.ParseUint(stated, 10, 32); err == nil {
-			level = max(level, uint32(known))
-		}
-	}
+	level = query.CallerLevel(ctx)
 	return level, level < view.Cluster().Level
 }
 

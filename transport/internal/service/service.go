@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -20,6 +21,7 @@ import (
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
@@ -63,6 +65,9 @@ const WaitForLeader = 100 * time.Millisecond
 func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	c := request.GetCommand()
 	dropOverlappedDefaults(c)
+	if s.MayClaimAttachments(c) && query.KnowsAttachments(ctx) {
+		c.TakesAttachments = true
+	}
 	var answer *wirepb.ApplyResponse
 	if WaitOf(c) > 0 {
 		answer = s.applyWaiting(ctx, actor, c)
@@ -76,6 +81,17 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 	}
 	s.ReadResult(ctx, c, answer.Result)
 	return answer
+}
+
+// MayClaimAttachments tells whether a command gets takes_attachments if its caller knows them.
+func (s *Service) MayClaimAttachments(c *boardpb.Command) bool {
+	claims := c.GetClaim() != nil || c.GetClaimNext() != nil || c.GetComplete().GetNext() != nil || c.GetWorkBatch() != nil ||
+		slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return op.GetClaim() != nil })
+	if !claims {
+		return false
+	}
+	n := s.member.Node.Load()
+	return n != nil && n.View().Cluster().Level >= state.Level4
 }
 
 // applyNow answers what a command comes to at once. Its call is in flight until then.
