@@ -65,3 +65,8 @@ func (c requestConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *w
 	}
 	return response
 }
+
+// Download waits for its turn under the rate limit, because a request has looked the file up before.
+func (c requestConn) Download(ctx context.Context, request *wirepb.DownloadRequest, send func(*wirepb.DownloadResponse) error) *boardpb.Result {
+	return inprocess.Pace(ctx, func() *boardpb.Result { return c.Transfers.Download(ctx, request, send) })
+}
