@@ -31,7 +31,11 @@ func leadOf(e *boardpb.Entry) string {
 	if e.ActingFor != "" {
 		via = " via " + e.ActingFor
 	}
-	return fmt.Sprintf("- %s %s@%d by %s%s", wall(e.WallMs), e.Key, e.Version, e.Author, via)
+	attached := ""
+	if n := len(e.Attachments); n > 0 {
+		attached = fmt.Sprintf(" [attached files: %d]", n)
+	}
+	return fmt.Sprintf("- %s %s@%d by %s%s%s", wall(e.WallMs), e.Key, e.Version, e.Author, via, attached)
 }
 
 // restsNamed is how many invalidated records a line names; raftboard trace tells all.

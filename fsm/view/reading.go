@@ -64,7 +64,7 @@ func Content(b *state.Board, c Part, nonce string) (string, *boardpb.Result) {
 	out.WriteString(wrong(b, n, c.Entries...) + "\n")
 	for i, text := range c.Items {
 		e := c.Shown[i]
-		out.WriteString(leadOf(e) + wrong(b, 1, e) + "\n" + labelled("source", e.Source) + labelled("summary", e.Summary))
+		out.WriteString(leadOf(e) + wrong(b, 1, e) + "\n" + labelled("source", e.Source) + labelled("summary", e.Summary) + files(e, filesNamed/len(c.Items)))
 		// Every line is quoted, so that no item can pass for the label of another.
 		out.WriteString("> " + strings.ReplaceAll(harmlessLines(text).text, "\n", "\n> ") + "\n")
 	}
@@ -72,9 +72,20 @@ func Content(b *state.Board, c Part, nonce string) (string, *boardpb.Result) {
 		out.WriteString(labelled("source", newest.Source))
 	}
 	if len(c.Items) == 0 {
-		out.WriteString(labelled("summary", newest.Summary) + "content:\n" + harmlessLines(c.Text).text + "\n")
+		out.WriteString(labelled("summary", newest.Summary) + files(newest, filesNamed) + "content:\n" + harmlessLines(c.Text).text + "\n")
 	}
 	return out.String() + tag("/", nonce), nil
+}
+
+// filesNamed is how many attached files the text of a content names.
+const filesNamed = 10
+
+// files names the first files of an entry. Its lead counts them all.
+func files(e *boardpb.Entry, most int) (text string) {
+	for _, f := range e.Attachments[:min(len(e.Attachments), most)] {
+		text += labelled("file", fmt.Sprintf("%s (%d bytes)", f.Name, f.Size))
+	}
+	return text
 }
 
 // labelled is a line with a writer's text after a label, or "" without a text.

@@ -52,11 +52,11 @@ func Limits() []Limit {
 func AttachmentLimits() []Limit {
 	type s = boardpb.BoardSettings
 	return []Limit{
-		{"max_attachment_bytes", 5 << 30, math.MaxUint64, (*s).GetMaxAttachmentBytes,
+		{"max_attachment_bytes", boardpb.DefaultAttachmentBytes, math.MaxUint64, (*s).GetMaxAttachmentBytes,
 			func(b *s, n uint64) { b.MaxAttachmentBytes = &n }},
-		{"max_item_attachment_bytes", 20 << 30, math.MaxUint64, (*s).GetMaxItemAttachmentBytes,
+		{"max_item_attachment_bytes", boardpb.DefaultItemAttachmentBytes, math.MaxUint64, (*s).GetMaxItemAttachmentBytes,
 			func(b *s, n uint64) { b.MaxItemAttachmentBytes = &n }},
-		{"max_board_attachment_bytes", 1 << 40, math.MaxUint64, (*s).GetMaxBoardAttachmentBytes,
+		{"max_board_attachment_bytes", boardpb.DefaultBoardAttachmentBytes, math.MaxUint64, (*s).GetMaxBoardAttachmentBytes,
 			func(b *s, n uint64) { b.MaxBoardAttachmentBytes = &n }},
 	}
 }
