@@ -236,8 +236,9 @@ func commandArms() protoreflect.FieldDescriptors {
 func protocolOperations() []string {
 	read := (&wirepb.ReadRequest{}).ProtoReflect().Descriptor()
 	names := slices.Concat(fieldNames(commandArms()), fieldNames(read.Oneofs().ByName("query").Fields()))
-	for _, service := range []protoreflect.Name{"Board", "Cluster"} {
-		methods := read.ParentFile().Services().ByName(service).Methods()
+	services, transfers := read.ParentFile().Services(), (&wirepb.UploadRequest{}).ProtoReflect().Descriptor().ParentFile().Services()
+	for _, service := range []protoreflect.ServiceDescriptor{services.ByName("Board"), services.ByName("Cluster"), transfers.ByName("Attachments")} {
+		methods := service.Methods()
 		for i := range methods.Len() {
 			if name := string(methods.Get(i).Name()); name != "Session" && name != "Apply" && name != "Read" {
 				names = append(names, name)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -30,6 +31,7 @@ type Uploader struct {
 	queue    []*Upload
 	known    map[uploadID]*Upload
 	warned   sync.Once
+	refused  atomic.Bool // some file has had to wait
 }
 
 type uploadID struct {
@@ -111,7 +113,10 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 	ended := concurrent.Start(func() error {
 		group, healthy := errgroup.WithContext(ctx)
 		group.SetLimit(AtOnce)
-		for _, one := range u.queue {
+		for n, one := range u.queue {
+			if u.refused.Swap(false) { // later files would take the room that it waits for
+				_, _ = Await(u.queue[:n])
+			}
 			if one.err = context.Cause(healthy); one.err != nil {
 				close(one.done)
 				continue
@@ -153,6 +158,7 @@ func (u *Uploader) send(ctx context.Context, f File) (*boardpb.Attachment, error
 		if !CannotStore(err) || time.Until(deadline) <= 0 {
 			return stored, err
 		}
+		u.refused.Store(true)
 		u.warned.Do(func() {
 			u.erase()
 			u.console.Warn("warning: trying again for up to %v: %s", u.Patience.Round(time.Second), u.console.ErrorText(err))

@@ -43,7 +43,7 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	if err := u.CheckSizes(w.Files, w.Kept...); err != nil {
 		return nil, err
 	}
-	if err := CheckKey(ctx, b, w.Key); err != nil {
+	if err := checkKey(ctx, b, w.Key); err != nil {
 		return nil, err
 	}
 	if err := u.CheckRoom(ctx); err != nil || w.DryRun {
@@ -80,8 +80,8 @@ func (w Write) renew(ctx context.Context, remote *cli.Remote) (time.Duration, er
 	return min(longest, time.Duration(r.GetExpiresInMs())*time.Millisecond/3), err
 }
 
-// CheckKey refuses a key that is malformed or out of the caller's reach.
-func CheckKey(ctx context.Context, b *client.Board, key string) error {
+// checkKey refuses a key that is malformed or out of the caller's reach.
+func checkKey(ctx context.Context, b *client.Board, key string) error {
 	_, _, err := b.Attachments(ctx, &wirepb.AttachmentsQuery{Ref: key}, client.ReadOptions{})
 	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrBadRequest) { // an older node lacks this read, and the upload explains that
 		return nil

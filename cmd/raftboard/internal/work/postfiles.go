@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"strings"
 
 	"raftboard/client"
@@ -13,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
+	"raftboard/internal/concurrent"
 )
 
 // findFiles checks the files of every row. Those in common go with each.
@@ -49,9 +47,6 @@ func placeholders(files []transfer.File) (list []*boardpb.Attachment) {
 // postWithFiles uploads only for the rows that the board lacks. If it removes an item meanwhile, it refuses that
 // row for the want of a ticket. Another pass then uploads the files.
 func (c *backlogCheck) postWithFiles(ctx context.Context, list *postList, opts client.PostAllOptions) (client.Posted, error) {
-	if err := transfer.CheckKey(ctx, c.board, list.keys.first); err != nil {
-		return client.Posted{}, err
-	}
 	for earlier, refusedRow := 0, -1; ; {
 		posted, err := c.postPass(ctx, list, opts, refusedRow < 0)
 		posted.New, posted.Existing = posted.New+earlier, max(0, posted.Existing-earlier)
@@ -118,22 +113,21 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 	return posted, err
 }
 
+// rowsOnBoard asks for each key, because a token may reach no pattern that covers them all.
 func (c *backlogCheck) rowsOnBoard(ctx context.Context, list *postList) ([]bool, error) {
-	rows, onBoard := map[string]int{}, make([]bool, list.Len())
-	for i, item := range list.all() {
-		if len(item.Attachments) > 0 {
-			rows[item.Key] = i
-		}
+	const readsAtOnce = 32
+	keys, onBoard := make([]string, 0, list.Len()), make([]bool, list.Len())
+	for _, item := range list.all() {
+		keys = append(keys, item.Key)
 	}
-	for keys := range slices.Chunk(slices.Sorted(maps.Keys(rows)), cli.ListPage) {
-		for page, err := range c.board.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: list.keys.String(), Keys: keys, Unfinished: true}, client.ReadOptions{}) {
-			if err != nil {
-				return nil, err
-			}
-			for _, item := range page.Items {
-				onBoard[rows[item.Key]] = item.PostedPos > 0 || len(item.Input) > 0 // a key that was only claimed is no item
-			}
+	return onBoard, cmp.Or(list.err, concurrent.Each(len(keys), readsAtOnce, func(i int) error {
+		if len(list.files[i]) == 0 {
+			return nil
 		}
-	}
-	return onBoard, list.err
+		got, _, err := c.board.Get(ctx, keys[i], client.ReadOptions{})
+		if onBoard[i] = got.GetLease().GetPosted(); err != nil && !errors.Is(err, client.ErrNotFound) {
+			return &client.ItemError{Index: i, Err: err}
+		}
+		return nil
+	}))
 }
