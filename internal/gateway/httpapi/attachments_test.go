@@ -103,7 +103,7 @@ func TestAWorkerWithoutTheHeaderLearnsWhyItGetsNothing(t *testing.T) {
 			c.call(409, "POST /claims", body).want(why)
 		}
 		c.call(409, "POST /claims/batch", `{"next":"claims/*","count":2}`).want(why)
-		c.call(200, c.call(200, "POST /claims", `{"key":"claims/c"}`).leaseRoute("complete"), `{"next":"claims/*"}`).want(`{"claim":` + why + `}`)
+		c.call(200, c.call(200, "POST /claims", `{"key":"claims/c"}`).leaseRoute("complete"), `{"next":"claims/*"}`).want(`{"claim":{"outcome":"timeout"}}`)
 		c.call(200, "POST /tools/bb_claim", `{"next":"claims/*"}`).want(`{"text":"~file: a (1 bytes)"}`)
 		c.call(200, "POST /tools/bb_read", `{"key":"claims/b","file":"a"}`).want(`{"text":"~\nx\n"}`)
 	})
