@@ -28,8 +28,9 @@ var ErrNoDirs = errors.New("there is no place for files; set TMPDIR to a directo
 type Dirs struct {
 	Err error // wraps ErrNoDirs if they could not be made; both are then NoDir
 
-	prefix, top string
-	lock        *os.File // keeps SweepDirs away; nil on a system without locks
+	top  string
+	uses int
+	lock *os.File // keeps SweepDirs away; nil on a system without locks
 }
 
 // dirsPrefix names the machine, because its locks may not reach others that share the temporary directory.
@@ -41,8 +42,7 @@ func dirsPrefix() string {
 // MakeDirs makes empty directories, which the guard removes if this process is killed.
 func (g *Guard) MakeDirs() *Dirs {
 	temp, err := filepath.Abs(os.TempDir())
-	d := &Dirs{prefix: filepath.Join(temp, dirsPrefix()+strconv.Itoa(g.cmd.Process.Pid)+"-")}
-	d.top = d.newName()
+	d := &Dirs{top: filepath.Join(temp, fmt.Sprintf("%s%d-%x", dirsPrefix(), g.cmd.Process.Pid, rand.Uint64()))}
 	if err = cmp.Or(err, os.Mkdir(d.top, 0o700)); err == nil {
 		d.lock, _ = lockDir(d.top) // where there are no locks, other workers do not sweep
 		if err = cmp.Or(os.Mkdir(d.In(), 0o700), os.Mkdir(d.Out(), 0o700)); err == nil {
@@ -52,8 +52,6 @@ func (g *Guard) MakeDirs() *Dirs {
 	}
 	return &Dirs{Err: fmt.Errorf("%w: %w", ErrNoDirs, err)}
 }
-
-func (d *Dirs) newName() string { return d.prefix + strconv.FormatUint(rand.Uint64(), 36) }
 
 // In is the directory of inputs.
 func (d *Dirs) In() string { return d.path("in") }
@@ -65,25 +63,31 @@ func (d *Dirs) path(name string) string {
 	if d.Err != nil {
 		return NoDir
 	}
-	return filepath.Join(d.top, name)
+	return filepath.Join(d.top, name+strconv.Itoa(d.uses))
 }
 
 // Env names both for a command.
 func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTBOARD_OUT=" + d.Out()} }
 
-// Renew makes unused directories fit for another command, which costs far less than new ones. A process that the last
-// command has detached must not add to the next result, so the paths change, and the directory of outputs is a new one.
-func (d *Dirs) Renew() bool {
-	name := d.newName()
-	if d.Err != nil || syscall.Rename(d.top, name) != nil {
-		return false
-	}
-	d.top = name
-	return isPrivate(d.top) && isPrivate(d.In()) && isEmpty(d.In()) && syscall.Rmdir(d.Out()) == nil && os.Mkdir(d.Out(), 0o700) == nil
+// Unused tells whether the directories are as they were made.
+func (d *Dirs) Unused() bool {
+	return isPrivate(d.top) && isPrivate(d.In()) && isPrivate(d.Out()) && isEmpty(d.In()) && isEmpty(d.Out())
 }
 
-// Exist is false once a cleaner of the temporary directory has been at them.
-func (d *Dirs) Exist() bool { return isPrivate(d.In()) && isPrivate(d.Out()) }
+// Renew prepares unused directories for another command. The paths that the last one knew then lead nowhere.
+// If it returns false, remove them.
+func (d *Dirs) Renew() bool {
+	in, out := d.In(), d.Out()
+	d.uses++
+	return d.isStillOurs() && syscall.Rename(in, d.In()) == nil && syscall.Rename(out, d.Out()) == nil && isEmpty(d.In()) && isEmpty(d.Out())
+}
+
+// isStillOurs is false once a cleaner has removed an idle worker's directory, whose name anybody may then take.
+func (d *Dirs) isStillOurs() bool {
+	made, _ := d.lock.Stat()
+	found, _ := os.Lstat(d.top)
+	return os.SameFile(made, found)
+}
 
 // Remove deletes the directories with all that is in them.
 func (d *Dirs) Remove() error {

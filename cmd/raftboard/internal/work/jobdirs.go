@@ -5,22 +5,28 @@ import (
 	"fmt"
 	"sync"
 	"syscall"
+	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 )
 
+// shortAttempt is the longest whose unused directories serve the next one, because new ones can take a millisecond.
+// Those of a longer one do not: a container or a detached process may still have them open.
+const shortAttempt = 50 * time.Millisecond
+
 // takeDirs returns empty directories for the next command of a slot.
 func (w *workRun) takeDirs(slot int) (dirs *job.Dirs, release func()) {
 	dirs, w.spareDirs[slot] = w.spareDirs[slot], nil
-	if dirs == nil || !dirs.Exist() {
+	if dirs == nil || !dirs.Renew() {
 		removeDirs(w.display.sayLost, dirs)
 		if dirs = w.runner.Guard.MakeDirs(); dirs.Err != nil {
 			w.noDirs.Do(func() { w.display.say("warning: only items without files can run here, because " + dirs.Err.Error()) })
 		}
 	}
+	began := time.Now()
 	return dirs, func() {
-		if dirs.Renew() {
+		if time.Since(began) < shortAttempt && dirs.Unused() {
 			w.spareDirs[slot] = dirs
 		} else {
 			removeDirs(w.display.sayLost, dirs)

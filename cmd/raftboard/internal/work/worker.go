@@ -79,7 +79,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
-  RAFTBOARD_IN, RAFTBOARD_OUT            the directories of files, in TMPDIR; they end with the attempt
+  RAFTBOARD_IN, RAFTBOARD_OUT            the directories of this attempt's files, in TMPDIR
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
