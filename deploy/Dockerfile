@@ -16,6 +16,7 @@ COPY --from=build /out/raftboard /usr/bin/raftboard
 # A new named volume takes its owner from the directory that it covers.
 COPY --from=build --chown=65532:65532 /out/empty /var/lib/raftboard
 COPY --from=build --chown=65532:65532 /out/empty /join
+COPY --from=build --chown=65532:65532 /out/empty /attachments
 COPY --from=build --chown=65532:65532 /out/empty /ca
 COPY --from=build --chown=65532:65532 /out/empty /tls
 COPY --from=build --chown=65532:65532 /out/empty /tmp

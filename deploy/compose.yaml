@@ -28,6 +28,11 @@ x-environment: &environment
   RAFTBOARD_DATA_DIR: /var/lib/raftboard/data
   RAFTBOARD_ADMIN_ADDR: ":8973"
   RAFTBOARD_JOIN_FILE: /join/string
+  # The nodes share a volume for attached files. For a bucket, write s3://BUCKET/PREFIX, and fill in the lines below it.
+  RAFTBOARD_ATTACHMENTS: /attachments
+  # AWS_ENDPOINT_URL: https://s3.example.com
+  # AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:?}
+  # AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:?}
   # The health check and `docker compose exec` sign in with the node's certificate.
   RAFTBOARD_CACERT: /var/lib/raftboard/data/tls/ca.crt
   RAFTBOARD_CERT: /var/lib/raftboard/data/tls/node.crt
@@ -44,7 +49,7 @@ services:
       RAFTBOARD_NODE_NAME: n1
       RAFTBOARD_ADVERTISE: n1
     ports: ["127.0.0.1:8970:8970", "127.0.0.1:8972:8972"]
-    volumes: ["n1:/var/lib/raftboard", "join:/join"]
+    volumes: ["n1:/var/lib/raftboard", "join:/join", "attachments:/attachments"]
 
   # This service writes the join string and exits. Later it finds the file, and so needs no majority for the nodes to start.
   invite:
@@ -63,7 +68,7 @@ services:
       RAFTBOARD_NODE_NAME: n2
       RAFTBOARD_ADVERTISE: n2
     ports: ["127.0.0.1:8980:8970", "127.0.0.1:8982:8972"]
-    volumes: ["n2:/var/lib/raftboard", "join:/join"]
+    volumes: ["n2:/var/lib/raftboard", "join:/join", "attachments:/attachments"]
 
   n3:
     <<: *node
@@ -72,9 +77,10 @@ services:
       RAFTBOARD_NODE_NAME: n3
       RAFTBOARD_ADVERTISE: n3
     ports: ["127.0.0.1:8990:8970", "127.0.0.1:8992:8972"]
-    volumes: ["n3:/var/lib/raftboard", "join:/join"]
+    volumes: ["n3:/var/lib/raftboard", "join:/join", "attachments:/attachments"]
 
 volumes:
+  attachments:
   join:
   n1:
   n2:

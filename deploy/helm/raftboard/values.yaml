@@ -37,6 +37,14 @@ backups:
     size: ""
     storageClass: "" # empty: the cluster's default
 
+# The store of attached files: a bucket or a shared volume. Without one, only a cluster of one node takes files.
+attachments:
+  bucket: "" # s3://BUCKET/PREFIX
+  endpoint: "" # such as https://s3.example.com; empty: Amazon S3
+  region: ""
+  existingSecret: "" # a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; empty: the role of the pod
+  existingClaim: "" # instead of a bucket: a PersistentVolumeClaim with ReadWriteMany
+
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. You need one with Argo CD or `helm template`.
   # Without it the chart creates an authority once, and issues a new certificate at every upgrade.

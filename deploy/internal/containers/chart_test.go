@@ -38,7 +38,11 @@ func TestValuesReachTheManifests(t *testing.T) {
 		{"", `"podManagementPolicy":"Parallel" "publishNotReadyAddresses":true "maxUnavailable":1 {"port":8973}
 			"livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/livez" "readinessProbe":{"httpGet":{"path":"/readyz"
 			"terminationGracePeriodSeconds":604800 "terminationGracePeriodSeconds":60,
-			"RAFTBOARD_BACKUP_EVERY","value":"6h" "RAFTBOARD_BACKUP_KEEP","value":"8"`, `coreos gateway grafana "name":"backups"`},
+			"RAFTBOARD_BACKUP_EVERY","value":"6h" "RAFTBOARD_BACKUP_KEEP","value":"8"`, `coreos gateway grafana "name":"backups" ATTACHMENTS AWS_`},
+		{exampleValues(t, "kubernetes.md", "A store for attachments"), `"RAFTBOARD_ATTACHMENTS","value":"s3://files/board"
+			"AWS_ENDPOINT_URL","value":"https://s3.example.com" {"key":"AWS_SECRET_ACCESS_KEY","name":"s3-keys"}`, `AWS_REGION "/attachments"`},
+		{"attachments: {existingClaim: nfs}", `"claimName":"nfs" "mountPath":"/attachments" "value":"/attachments/store"`, "AWS_"},
+		{"attachments: null", "", "ATTACHMENTS"}, // as --reuse-values takes them from an older chart
 		{"backups: {enabled: false}", "", "RAFTBOARD_BACKUP"},
 		{"{backups: {every: 1d, keep: 30, volume: {size: 50Gi, storageClass: cold}}, maintenance: {enabled: true, command: recover, ordinal: 1}}",
 			`"value":"1d" "value":"30" "storage":"50Gi"}},"storageClassName":"cold" "claimName":"backups-x-raftboard-1"`, ""},
@@ -94,6 +98,9 @@ func TestTheChartRefusesBadValues(t *testing.T) {
 		{"maintenance: {command: recover, ordinal: 0}", "needs maintenance.enabled"},
 		{"maintenance: {enabled: true, command: recover}", "set maintenance.ordinal"},
 		{"{maintenance: {enabled: true}, persistence: {retention: {whenScaled: Delete}}}", "would delete every volume"},
+		{"attachments: {bucket: files}", "/attachments/bucket"},
+		{"attachments: {bucket: 's3://files', existingClaim: nfs}", "one store"},
+		{"attachments: {existingSecret: keys}", "set attachments.bucket"},
 		{"backups: {every: daily}", "/backups/every"},
 		{"backups: {volume: {storageClass: cold}}", "needs backups.volume.size"},
 		{"backups: null", "--reset-then-reuse-values"},

@@ -87,6 +87,7 @@ func TestComposeFollowsItsPage(t *testing.T) {
 		s.checkAccess("host-"+node, node)
 	}
 	s.refuses("install -m 600 alice.token /run/volumes/n1-tmpfs; docker compose exec -T n1 raftboard status --token-file /tmp/alice.token", "uid 65532")
+	s.run("raftboard append facts/file 1 --attach ca.crt")
 	s.whileWriting(func() {
 		s.checkMonitoring()
 		wantText(t, s.follow(composePage, "Upgrade"), "recreated n3")
@@ -104,6 +105,7 @@ func TestComposeFollowsItsPage(t *testing.T) {
 	s.awaitThreeVoters()
 	wantText(t, s.follow(composePage, "Recover from a lost majority"), "Recovered as cluster")
 	s.checkWrites()
+	s.run("raftboard get facts/file --download got; cmp ca.crt got/facts/file/ca.crt")
 }
 
 func TestTheVolumesOfTheOldComposeFileKeepWorking(t *testing.T) {

@@ -47,7 +47,7 @@ func startSite(t *testing.T) *site {
 	}
 	var err error
 	s.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{Binary: s.binary, Dir: dir, Nodes: 3, TLS: true, Auth: "token",
-		HTTP: true, Flags: []string{"--http-host", "localhost"}})
+		HTTP: true, Flags: []string{"--http-host", "localhost", "--attachments", t.TempDir()}})
 	t.Cleanup(s.Close)
 	check(t, err)
 	check(t, s.AwaitLevel(t.Context()))

@@ -30,6 +30,7 @@ func TestEveryInterfaceWorksBehindNginx(t *testing.T) {
 			n.browse(t)
 			n.streamAnMCPWrite(t, "example")
 			n.python(t, "example")
+			n.transfer(t, "example")
 			if status, body := n.call(t, "POST", "/v1/boards/default/txn", strings.Repeat(" ", 4<<20+1)); status != 413 || !strings.Contains(body, "too_large") {
 				t.Errorf("the node did not refuse a large body itself: %d %s", status, body)
 			}
@@ -40,6 +41,7 @@ func TestEveryInterfaceWorksBehindNginx(t *testing.T) {
 			n.prefix = "/board"
 			n.browse(t)
 			n.raftboard(t, "status")
+			n.transfer(t, "sub-path")
 		})
 		t.Run("a plain proxy_pass", func(t *testing.T) {
 			t.Parallel()
@@ -157,6 +159,19 @@ func (n *nginx) streamAnMCPWrite(t *testing.T, name string) {
 		}
 	}
 	t.Errorf("the stream with status %d ended without the event", stream.StatusCode)
+}
+
+// transfer sends a file of several parts up and down, over gRPC and over HTTP.
+func (n *nginx) transfer(t *testing.T, name string) {
+	n.output(t, "bash", "-exc", `cd; head -c 20M /dev/urandom >file
+		"$0" append facts/$1 1 --attach file
+		"$0" get facts/$1 --download got; cmp file got/facts/$1/file
+		call() { curl -sS --fail-with-body --cacert "$SSL_CERT_FILE" --oauth2-bearer "$RAFTBOARD_TOKEN" "$RAFTBOARD_URL/v1/boards/default/$1" "${@:2}"; }
+		call 'uploads?name=file' -X POST -T file | grep "$(sha256sum file | cut -c -64)"
+		call "download?ref=facts/$1&name=file" --limit-rate 20M | cmp file`, n.binary, name)
+	if strings.Contains(n.log(), "buffered to a temporary file") {
+		t.Error("nginx copied a file to its disk")
+	}
 }
 
 func (n *nginx) python(t *testing.T, args ...string) {

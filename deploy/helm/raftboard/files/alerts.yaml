@@ -158,6 +158,22 @@ groups:
           summary: The backups of node {{ $labels.instance }} keep failing. `raftboard status` gives the reason.
           runbook_url: docs/backup.md#when-a-backup-fails
 
+      - alert: RaftboardAttachmentStoreDown
+        expr: raftboard_attachment_store_up{job="raftboard"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} cannot use the store of attachments. `raftboard status` gives the reason.
+          runbook_url: docs/attachments.md#when-the-store-fails
+
+      - alert: RaftboardAttachmentLost
+        expr: sum by (namespace, job) (increase(raftboard_attachments_lost_total{job="raftboard"}[1h])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: An attached file is missing or damaged. `raftboard attachments check --verify` names it.
+          runbook_url: docs/attachments.md#when-the-store-fails
+
       - alert: RaftboardMixedVersions
         expr: count by (namespace, job) (count by (namespace, job, version) (raftboard_build_info{job="raftboard"})) > 1
         for: 60m

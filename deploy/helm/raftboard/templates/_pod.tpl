@@ -24,6 +24,10 @@ volumes:
       defaultMode: 0440
   - name: tmp
     emptyDir: {}
+  {{- with (.Values.attachments).existingClaim }}
+  - name: attachments
+    persistentVolumeClaim: {claimName: {{ quote . }}}
+  {{- end }}
 {{- end }}
 
 {{- define "raftboard.containerBase" -}}
@@ -81,6 +85,14 @@ RAFTBOARD_BACKUP_EVERY: {{ .Values.backups.every }}
 RAFTBOARD_BACKUP_KEEP: {{ .Values.backups.keep }}
 RAFTBOARD_BACKUP_DIR: /var/lib/raftboard/backups
 {{- end }}
+{{- with .Values.attachments }}
+{{- $store := empty .existingClaim | ternary .bucket "/attachments/store" }}
+{{- range $name, $value := dict "RAFTBOARD_ATTACHMENTS" $store "AWS_ENDPOINT_URL" .endpoint "AWS_REGION" .region }}
+{{- if $value }}
+{{ $name }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- end }}
 RAFTBOARD_TLS_CA: /tls/ca.crt
 RAFTBOARD_TLS_CERT: /tls/tls.crt
 RAFTBOARD_TLS_KEY: /tls/tls.key
@@ -99,6 +111,13 @@ env:
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   {{- range $name, $value := mustMergeOverwrite (include "raftboard.nodeEnv" . | fromYaml) .Values.env }}
   - {name: {{ quote $name }}, value: {{ include "raftboard.text" $value | quote }}}
+  {{- end }}
+  {{- with $secret := (.Values.attachments).existingSecret }}
+  {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+  - name: {{ . }}
+    valueFrom:
+      secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}}
+  {{- end }}
   {{- end }}
 ports:
   - {name: grpc, containerPort: 8970}
@@ -133,6 +152,9 @@ volumeMounts:
   - {name: data, mountPath: /var/lib/raftboard}
   {{- if include "raftboard.backupVolumeSize" . }}
   - {name: backups, mountPath: /var/lib/raftboard/backups}
+  {{- end }}
+  {{- if (.Values.attachments).existingClaim }}
+  - {name: attachments, mountPath: /attachments}
   {{- end }}
   - {name: tls, mountPath: /tls, readOnly: true}
   - {name: tmp, mountPath: /tmp}

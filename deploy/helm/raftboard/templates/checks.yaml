@@ -42,6 +42,15 @@
   {{- fail "backups.volume.storageClass needs backups.volume.size, without which the backups share the node's volume" }}
 {{- end }}
 
+{{- with .Values.attachments }}
+  {{- if and .bucket .existingClaim }}
+    {{- fail "a cluster has one store: set either attachments.bucket or attachments.existingClaim" }}
+  {{- end }}
+  {{- if and (or .endpoint .region .existingSecret) (not .bucket) }}
+    {{- fail "the endpoint, region and existingSecret of attachments belong to a bucket: set attachments.bucket to s3://BUCKET/PREFIX" }}
+  {{- end }}
+{{- end }}
+
 {{- with .Values.maintenance }}
   {{- if and .enabled (eq $.Values.persistence.retention.whenScaled "Delete") }}
     {{- fail "maintenance scales to zero, which would delete every volume: set persistence.retention.whenScaled=Retain" }}

@@ -382,3 +382,28 @@ tests:
             exp_annotations:
               summary: Node n1 has not renewed its certificate. `raftboard status` gives the reason.
               runbook_url: docs/rotate-certificates.md
+
+  # n1 loses the store for good, and n2 for three minutes. n2 also finds one damaged file.
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_attachment_store_up{job="raftboard",instance="n1"}', values: 1x19 0x60}
+      - {series: 'raftboard_attachment_store_up{job="raftboard",instance="n2"}', values: 1x19 0x2 1x57}
+      - {series: 'raftboard_attachments_lost_total{job="raftboard",instance="n2"}', values: 0x19 1x70}
+    alert_rule_test:
+      - {alertname: RaftboardAttachmentStoreDown, eval_time: 24m}
+      - alertname: RaftboardAttachmentStoreDown
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 cannot use the store of attachments. `raftboard status` gives the reason.
+              runbook_url: docs/attachments.md#when-the-store-fails
+      - {alertname: RaftboardAttachmentLost, eval_time: 20m}
+      - alertname: RaftboardAttachmentLost
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard}
+            exp_annotations:
+              summary: An attached file is missing or damaged. `raftboard attachments check --verify` names it.
+              runbook_url: docs/attachments.md#when-the-store-fails
+      - {alertname: RaftboardAttachmentLost, eval_time: 81m}
