@@ -130,6 +130,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/search.md":          `append findings/db`,
 		"docs/triggers.md":        `done 1 `,
 		"docs/attempts.md":        `stopped 1 running item`,
+		"docs/attachments.md":     `done 1 `,
 		"docs/git.md":             `done 2 `,
 		"docs/feed.md":            `posted claims/intro`,
 		"docs/provenance.md":      `invalidated findings/api@1`,
