@@ -34,6 +34,9 @@ python_tools() {
     langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=24.16.0
 }
 
+# s3_tools puts SeaweedFS and rclone on PATH.
+s3_tools() { conda_tools s3 seaweedfs=4.18 rclone=1.73.3; }
+
 # conda_tools NAME PACKAGE... installs packages from conda-forge once and puts their programs on PATH.
 conda_tools() {
   local packages=("${@:2}")

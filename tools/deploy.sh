@@ -30,6 +30,8 @@ debian_tool() {
 
 install_tools() {
   conda_tools deploy kubernetes-helm=4.2.0 kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 docker-compose=5.5.1
+  conda_tools socat socat=1.8.1.3
+  (s3_tools) # the tests start tools/s3.sh where nothing can be fetched
   debian_tool prometheus 2.42.0 # only Debian packages promtool
   debian_tool nginx 1.22.1
   debian_tool rclone 1.60.1
@@ -39,7 +41,7 @@ install_tools() {
   TEST_NODE=$(python_tools >&2 && command -v node)
   TEST_NODE_MODULES=$(python_tools >&2 && npm_tools ui >&2 && echo "$node_modules")
   export TEST_PYTHON TEST_NODE TEST_NODE_MODULES
-  hash ip curl perl 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl perl
+  hash ip curl jq perl 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl jq perl
 }
 
 case ${1:-} in
@@ -54,13 +56,14 @@ test)
     RAFTBOARD_BIN=$work/raftboard
     CGO_ENABLED=0 go build -o "$RAFTBOARD_BIN" ./cmd/raftboard
   fi
-  mapfile -t packages < <(git grep --untracked -lE '^//go:build (.* )?deploy\b' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u | grep -v /landing)
+  mapfile -t packages < <(git grep --untracked -lE '^//go:build (.* )?deploy\b' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u | grep -vE '/(attachments|landing)$')
   RAFTBOARD_BIN=$(realpath "$RAFTBOARD_BIN")
   export RAFTBOARD_BIN
   # The tests mostly wait, so more packages and tests run at once than there are cores. certrenewal waits longest, and sorts first.
   go test -tags deploy -count 1 -p 4 -parallel 4 -timeout 20m "${packages[@]}" "${@:2}"
   # These keep the cores busy, which would upset the timing of the others.
   go test -tags deploy -count 1 -parallel 4 -timeout 20m ./deploy/internal/landing "${@:2}"
+  go test -tags deploy -count 1 -parallel 12 -timeout 20m ./deploy/internal/attachments "${@:2}"
   ;;
 *)
   echo "usage: tools/deploy.sh install | test [FLAGS OF go test]" >&2

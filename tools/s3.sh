@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command beside an empty S3 bucket of SeaweedFS, in a network namespace that has only loopback. It needs root.
 #
-#   tools/s3.sh COMMAND...    for example: tools/s3.sh go test ./transport -run Attachment
+#   tools/s3.sh COMMAND...    for example: tools/s3.sh go test ./transport/internal/blob
 #
 # The command gets the AWS variables, TEST_S3=s3://BUCKET, the server's process id in TEST_S3_PID, and rclone, which
 # knows the bucket as s3:BUCKET. It cannot download anything, so run go mod download first.
@@ -14,7 +14,7 @@ fi
 
 pushd "$(dirname "$0")/.." >/dev/null
 . tools/common.sh
-conda_tools s3 seaweedfs=4.18 rclone=1.73.3
+s3_tools
 popd >/dev/null
 
 beside_a_bucket() {

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -96,23 +95,6 @@ func wantAdviceToLoadBBR(t *testing.T, n *machines.Network, leaderName string) {
 	}
 }
 
-// behindProxy leaves the machine worker only a link of 10 Mbit/s to the machine proxy, and starts tinyproxy there.
-func behindProxy(t *testing.T, n *machines.Network) *wan.Network {
-	t.Helper()
-	tinyproxy, err := exec.LookPath("tinyproxy")
-	if err != nil {
-		t.Fatalf("run this test with tools/deploy.sh, which fetches tinyproxy: %v", err)
-	}
-	n.On("proxy").WriteFile("tinyproxy.conf", "Port 3128\nTimeout 600\nLogLevel Connect\n")
-	n.On("proxy").Run(inAnotherTerminal(machines.Quote(tinyproxy) + " -d -c tinyproxy.conf"))
-	thin := n.Separate(wan.Uniform(wan.Shape{Delay: 15 * time.Millisecond, Rate: 10 * wan.Megabit}), "worker", "proxy")
-	worker := n.On("worker")
-	worker.Run("ip link delete eth0; export HTTPS_PROXY=http://proxy:3128")
-	worker.Eventually("curl --silent --insecure --fail https://n1:8972/ui/")
-	refuses(t, worker, "curl --noproxy '*' https://n1:8972/ui/", "(7)")
-	return thin
-}
-
 func TestAWorkerOnAThinLinkBehindAProxyOutlivesTheLeader(t *testing.T) {
 	t.Parallel()
 	const itemBytes = 400_000
@@ -128,7 +110,7 @@ func TestAWorkerOnAThinLinkBehindAProxyOutlivesTheLeader(t *testing.T) {
 	workstation.Run(fmt.Sprintf("head -c %d /dev/urandom | base64 -w %d | raftboard post --from - --format lines --key 'claims/{@row}'",
 		items*itemBytes/4*3, itemBytes))
 	t.Logf("posting took %v", time.Since(began).Round(time.Second))
-	thin := behindProxy(t, n)
+	thin := n.BehindProxy()
 	worker.Paste("raftboard login STRING", workstation.Run("raftboard invite far-worker"))
 	leader := n.On(statusFrom(t, workstation).Leader.Name)
 

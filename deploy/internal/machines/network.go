@@ -91,6 +91,12 @@ func (n *Network) Add(name string, aliases ...string) *Machine {
 	return m
 }
 
+// ShareVolume mounts an empty tmpfs at a path below /run, on all machines that are added later.
+func (n *Network) ShareVolume(path string) {
+	n.t.Helper()
+	n.mustRun(`mkdir "$1"; mount -t tmpfs -o mode=755 volume "$1"`, path)
+}
+
 // On returns the machine of that name.
 func (n *Network) On(name string) *Machine {
 	n.t.Helper()

@@ -28,7 +28,7 @@ func TestAPythonWorkerOnAThinLinkMovesLittleMoreThanItsPayload(t *testing.T) {
 	n1.Paste("raftboard login STRING", login)
 	n1.Run(fmt.Sprintf("head -c %d /dev/urandom | base64 -w %d | raftboard post --from - --format lines --key 'claims/{@row}'",
 		items*itemBytes/4*3, itemBytes))
-	thin := behindProxy(t, n)
+	thin := n.BehindProxy()
 	worker.Paste("raftboard login STRING", login)
 	worker.WriteFile("worker.py", `import raftboard
 print(raftboard.Board().work("claims/*", lambda lease: len(lease.input), concurrency=32, until_empty=True))
