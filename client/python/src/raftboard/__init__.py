@@ -12,6 +12,7 @@ from ._locks import Unlocked
 from ._logs import Log, LoggedAttempt, LogPiece
 from ._phases import AsyncPhaseLock
 from ._records import (
+    Attachment,
     Attempt,
     AuditRecord,
     ConflictCheck,
@@ -44,6 +45,7 @@ __all__ = [
     "AsyncLock",
     "AsyncPhaseLock",
     "AsyncWatch",
+    "Attachment",
     "Attempt",
     "AuditRecord",
     "Bid",

@@ -7,12 +7,14 @@ from dataclasses import KW_ONLY, dataclass
 from itertools import pairwise
 from typing import Any
 
+from ._disk import Attach, Found, find
 from ._patterns import KeyFinder
 from ._records import Object, encode, given, millis
 
 BATCH_ITEMS = 256
 BATCH_NEEDS = 4096
 BATCH_BYTES = 256 << 10
+REFERENCE_BYTES = 192  # Of an attachment, beside its name.
 
 
 @dataclass(frozen=True)
@@ -20,6 +22,7 @@ class Item:
     """A piece of work. Priority 0 is claimed first and 9 last. `needs` names items that must be done before.
 
     `after` has keys and patterns of items that must have ended before, in any way. Only `assignee` can claim it.
+    `attach` has paths of files and directories, or what `upload` has returned.
     """
 
     key: str
@@ -30,6 +33,7 @@ class Item:
     needs: Sequence[str] = ()
     after: Sequence[str] = ()
     assignee: str | None = None
+    attach: Attach = ()
 
     def __post_init__(self) -> None:
         _check_list("needs", self.needs)
@@ -77,11 +81,14 @@ def prerequisites(row: Object) -> list[str]:
 class Backlog:
     requests: list[Object]
     value_bytes: dict[str, int]  # By key.
+    files: dict[str, Found]
 
 
 def prepare(items: Iterable[Item]) -> Backlog:
     """Make the bodies of the requests. The list's hash lets the board resume an interrupted run."""
-    rows = [item_json(item) for item in _ordered(items)]
+    items = list(_ordered(items))
+    rows = [item_json(item) for item in items]
+    files = {item.key: found for item in items if item.attach and (found := find(item.attach))}
     dependents = Counter(need for row in rows for need in prerequisites(row))
     digest = hashlib.sha256()
     starts: list[int] = []
@@ -95,6 +102,9 @@ def prepare(items: Iterable[Item]) -> Backlog:
             row["expected_dependents"] = dependents[row["key"]]
         row_needs = prerequisites(row)
         row_size = len(row["key"]) + len(value) + sum(map(len, row_needs))
+        for file in files.get(row["key"], ()):
+            digest.update(label := encode([file.name, file.size]))
+            row_size += len(label) + REFERENCE_BYTES
         size, needs = size + row_size, needs + len(row_needs)
         if not starts or index - starts[-1] == BATCH_ITEMS or size > BATCH_BYTES or needs > BATCH_NEEDS:
             starts.append(index)
@@ -104,7 +114,7 @@ def prepare(items: Iterable[Item]) -> Backlog:
         {"items": rows[start:end], "skip_existing": True, "backlog": backlog | {"offset": start}}
         for start, end in pairwise([*starts, len(rows)])
     ]
-    return Backlog(requests, value_bytes)
+    return Backlog(requests, value_bytes, files)
 
 
 def _ordered(items: Iterable[Item]) -> Iterable[Item]:

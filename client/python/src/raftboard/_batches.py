@@ -8,11 +8,13 @@ from ._batching import BatchClaim, Ending, check_size, finish_each
 from ._batchworker import BatchJob, BatchWorker, one_for_each, returned_for
 from ._block import claim_block
 from ._causes import Permanent, StopWork
+from ._errors import Error, LeaseLost
+from ._jobfiles import share_patience, store_outputs
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._origin import writes_under
 from ._queue import QueueCalls
-from ._records import Result, millis
+from ._records import Object, Result, millis
 from ._worker import Flag, WorkSummary, some
 
 
@@ -55,16 +57,29 @@ class BatchCalls(QueueCalls):
         An exception in place of a result fails that item. Permanent parks it, RetryAfter delays it, and
         StopWork gives it back; the last two use no attempt. An item that the board refuses leaves the others
         standing. Its answer is false, and has the code as its `outcome`. A result that is not JSON raises
-        TypeError or ValueError, after the others have been sent.
+        TypeError or ValueError, after the others have been sent. So does the error of an `output_dir` that
+        cannot be stored.
         """
         outcomes = one_for_each(results, len(leases))
-        endings = []
+        endings: list[Ending] = []
         not_json: dict[str, Exception] = {}
+        not_stored: dict[str, Exception] = {}
+        lost: dict[int, Object] = {}  # By position.
+        share_patience([lease._held for lease in leases])
         for lease, outcome in zip(leases, outcomes, strict=True):
             if isinstance(outcome, BaseException):
                 lease._held.log_cause(outcome)
             try:
-                endings.append(Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent)))
+                files = {} if isinstance(outcome, BaseException) else await store_outputs(lease._held, self._run)
+            except LeaseLost as loss:  # The board may still count the lease, and must not take a result without files.
+                lost[len(endings) + len(lost)] = {"key": lease.key, **loss.json}
+                lease._held.reported = True
+                continue
+            except (Error, OSError, ValueError) as error:
+                not_stored[lease.key] = error
+                continue
+            try:
+                endings.append(Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent), files=files))
             except (TypeError, ValueError, RecursionError) as error:
                 not_json[lease.key] = error
         rows = await self._run(finish_each(self._session, endings))
@@ -72,6 +87,12 @@ class BatchCalls(QueueCalls):
             first = not_json[min(not_json)]
             first.add_note(f"Convert the result of {some(not_json)} to JSON. The other results were sent.")
             raise first
+        if not_stored:
+            first = not_stored[min(not_stored)]
+            first.add_note(f"The files of {some(not_stored)} were not stored. The other results were sent.")
+            raise first
+        for position, row in lost.items():
+            rows.insert(position, row)
         return [Result.parse({"outcome": row.get("code"), **row}) for row in rows]
 
     async def work_batch(

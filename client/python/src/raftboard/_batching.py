@@ -35,11 +35,20 @@ class Ending:
     how: str
 
     @classmethod
-    def of(cls, hold: Hold, outcome: Any, *, retry_after: float | None = None, park: bool = False) -> "Ending":
+    def of(
+        cls,
+        hold: Hold,
+        outcome: Any,
+        *,
+        retry_after: float | None = None,
+        park: bool = False,
+        files: Object | None = None,
+    ) -> "Ending":
         """An exception fails, postpones or gives back the item. Anything else is its result."""
         handle = hold.grant["lease"]
         if not isinstance(outcome, BaseException):
-            return cls(hold, Request("POST", f"claims/{handle}/complete", encode({"result": outcome})), "done")
+            body = encode({"result": outcome} | (files or {}))
+            return cls(hold, Request("POST", f"claims/{handle}/complete", body), "done")
         if isinstance(outcome, StopWork):
             return cls.giving_back(hold)
         if (delay := postponement(outcome)) is not None:

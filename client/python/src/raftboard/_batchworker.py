@@ -12,6 +12,7 @@ from ._causes import Permanent, StopWork, is_interruption, is_stray_cancellation
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import ChainedClaim, Claim, Hold
+from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
 from ._origin import writes_under
 from ._records import Object
@@ -103,11 +104,31 @@ class BatchWorker(BaseWorker[BatchClaim]):
     async def _work_through(self, claim: BatchClaim) -> None:
         while (holds := next_call(claim.holds)) and not self._stopping:
             with self._working_on(claim, holds):
-                await self._attempt(claim, tuple(AsyncLease(hold.grant, hold, self.client._run) for hold in holds))
+                leases = [AsyncLease(hold.grant, hold, self.client._run) for hold in holds]
+                if ready := await self._fetch_inputs(claim, leases):
+                    await self._attempt(claim, ready)
             claim.holds = [hold for hold in claim.holds if hold not in holds]
             # Items that were claimed along with the results would use up their time while a result waits for room.
             if not claim.holds and self._chains(claim) and not self._turn.locked():
                 await self.client._run(claim.again())
+
+    async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
+        """End the attempts whose files do not come, and return the others."""
+        failed: dict[AsyncLease, Exception] = {}
+        outage = None  # The batch waits for a store only once.
+        for lease in (lease for lease in leases if lease._may_have_files):
+            try:
+                if outage:
+                    raise outage.with_traceback(None)
+                await lease.download()
+            except Exception as error:
+                lease._held.log_cause(error)
+                failed[lease], outage = error, error if isinstance(error, Unavailable) else None
+                if lease._held.workspace.close():  # The others may need the room.
+                    await self.client._run.compute(lease._held.remove_workspace)
+        if failed:
+            await self._finish(claim, list(failed), list(failed.values()), shared=False)
+        return tuple(lease for lease in leases if lease not in failed)
 
     async def _attempt(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> None:
         fatal: BaseException | None = None
@@ -115,7 +136,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         holds = [lease._held for lease in leases]
         holds[0].journal.carry([hold.journal for hold in holds[1:]])
         try:
-            with writes_under(holds), logging_cause(holds[0]):
+            with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds):
                 outcomes = await self.function(leases)
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):
@@ -129,6 +150,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             if isinstance(error, StopWork) or (ends_worker(error) and postponement(error) is None):
                 fatal = error
         keep_log_for_failures(holds, outcomes)
+        share_patience(holds)
         if fatal:
             self._stopped = True
         try:
@@ -153,6 +175,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
         endings = []
         for lease, outcome in items:
             hold = lease._held
+            self._warn_of_files(outcome)
+            if hold.workspace.outputs and not isinstance(outcome, BaseException):
+                continue  # Its upload must not hold up the other results.
             if not (hold.ended or hold.halt() or (lease.lost and isinstance(outcome, BaseException))):
                 with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                     park = self._is_last(lease) or (isinstance(outcome, Permanent) and not shared)
@@ -226,6 +251,6 @@ class BatchWorker(BaseWorker[BatchClaim]):
             if not lease._held.ended:
                 await lease.release(refund=True)
         elif (delay := postponement(outcome)) is not None:
-            await self._postpone(lease, delay)
+            await self._postpone(lease, delay, outcome)
         else:
             await self._fail(lease, outcome, shared=shared)

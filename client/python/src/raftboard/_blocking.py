@@ -102,6 +102,7 @@ class Lock(PathGrant, _BlockingGrant):
 class Lease(ItemGrant, _BlockingGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
+    download = _call(AsyncLease.download)
     complete = _call(AsyncLease.complete)
     fail = _call(AsyncLease.fail)
     release = _call(AsyncLease.release)
@@ -148,6 +149,8 @@ class Board(Client):
     invalidate = _call(AsyncBoard.invalidate)
     mutate = _call(AsyncBoard.mutate)
     watch = _adapt(AsyncBoard.watch, Watch)
+    upload = _call(AsyncBoard.upload)
+    download = _call(AsyncBoard.download)
 
     search = _call(AsyncBoard.search)
     trace = _call(AsyncBoard.trace)

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal, Self
 
 from ._agents import AgentCalls
+from ._attachments import AttachmentCalls
 from ._batches import BatchCalls
 from ._deliberation import DeliberationCalls
 from ._inbox import InboxCalls
@@ -23,6 +24,7 @@ from ._watch import AsyncWatch
 
 class AsyncBoard(
     KeyCalls,
+    AttachmentCalls,
     TraceCalls,
     TriggerCalls,
     BatchCalls,

@@ -10,7 +10,10 @@ import traceback
 from concurrent import futures
 from itertools import dropwhile, pairwise
 
+from ._errors import Error
+
 MAX_RETRY_AFTER = 24 * 3600
+FILES_RETRY_AFTER = 30.0
 
 
 class StopWork(Exception):
@@ -40,6 +43,17 @@ class RetryAfter(Exception):
 
     def __str__(self) -> str:
         return f"try again in {self.seconds:g} s" + (f": {self._reason}" if self._reason else "")
+
+
+class NoRoomOnDisk(RetryAfter):
+    def __init__(self, cause: OSError) -> None:
+        super().__init__(FILES_RETRY_AFTER, f"{cause}: make room for the job's files, or set TMPDIR to another disk")
+
+
+def holds_up_files(cause: object) -> bool:
+    """Whether files cannot move for a reason that is no fault of their item."""
+    of_store = isinstance(cause, Error) and cause.code in ("store_unavailable", "limit_attachments")
+    return of_store or isinstance(cause, NoRoomOnDisk)
 
 
 def describe(cause: BaseException) -> str:
@@ -78,7 +92,9 @@ def _lines(output: str | bytes | None) -> list[str]:
 
 
 def postponement(cause: BaseException | None) -> float | None:
-    """The seconds that the work asks for, if it has raised nothing but RetryAfter."""
+    """The seconds that the work asks for, if it has raised nothing but RetryAfter or what holds up files."""
+    if holds_up_files(cause):
+        return FILES_RETRY_AFTER
     if isinstance(cause, BaseExceptionGroup):
         delays = [delay for delay in map(postponement, cause.exceptions) if delay is not None]
         return max(delays) if len(delays) == len(cause.exceptions) else None

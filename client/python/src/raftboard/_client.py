@@ -6,10 +6,12 @@ from typing import Self
 
 from ._access import find_access, read_given
 from ._config import Config, File, default_timeout, setting, stated_name, system_user
+from ._disk import Attach
 from ._engine import Engine, Runner, engine
 from ._pin import cluster_of
 from ._records import Object, Result
 from ._session import Request, Session
+from ._transfer import Progress, Transfer, references
 
 
 class Client:
@@ -88,6 +90,9 @@ class Client:
 
     async def _write(self, request: Request) -> Result:
         return Result.parse(await self._send(request))
+
+    async def _attach(self, attach: Attach, progress: Progress | None) -> list[Object]:
+        return references(await Transfer(self._session, self._run, progress).attach(attach))
 
     async def _rows(
         self, request: Request, name: str, link: str = "next", parameter: str = "after"

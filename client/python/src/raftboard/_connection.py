@@ -36,6 +36,7 @@ class Connection(asyncio.Protocol):
         self.heard = False
         self.bytes_left = math.inf
         self.request_bytes = 0
+        self.wants_range = False
         self.is_large = False  # The request or its answer.
         self.arriving = b""  # The start of the answer's body.
         self._moved_at = 0.0
@@ -86,10 +87,17 @@ class Connection(asyncio.Protocol):
         if status < 200:
             return await self.read_response()
         headers = {name.lower(): value.strip() for name, value in re.findall(r"\n([^:\r]+):(.*)", head)}
+        if self.wants_range and status == 200:  # The whole file need not fit in memory.
+            raise NotANode("a proxy has dropped the header Range: make it pass that on")
         if headers.get("transfer-encoding", "").lower() == "chunked":
             body = await self._read_chunks()
         elif "content-length" in headers:
-            body = await self._read_body(int(headers["content-length"]))
+            try:
+                body = await self._read_body(int(headers["content-length"]))
+            except asyncio.IncompleteReadError as cut:
+                if not (status == 206 and self.arriving):
+                    raise
+                body = self.arriving + cut.partial  # Only a request for the rest gets the node to name a damage.
         else:
             body = await self.reader.read()
         if head[0] == "0" or headers.get("connection", "").lower() == "close":
@@ -101,7 +109,7 @@ class Connection(asyncio.Protocol):
         start = b""
         while len(start) < size and len(self.arriving) < START_BYTES:
             if not (part := await self.reader.read(min(size - len(start), START_BYTES))):
-                raise EOFError
+                raise asyncio.IncompleteReadError(b"", size)
             start += part
             self.arriving += part
         return start + await self.reader.readexactly(size - len(start))

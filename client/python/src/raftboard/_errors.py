@@ -85,6 +85,8 @@ _BY_STATUS = {401: Forbidden, 403: Forbidden, 404: NotFound, 410: Gone, 429: Rat
 def refusal(problem: Object) -> Error:
     if problem.get("code") in ("lease_expired", "stale_lease", "no_lease", "not_holder"):
         return LeaseLost(problem)
+    if problem.get("code") == "store_unavailable":
+        return NotDone(problem)
     return _BY_STATUS.get(problem.get("status", 0), Error)(problem)
 
 

@@ -10,13 +10,14 @@ from dataclasses import replace
 from typing import TypeVar
 
 from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
-from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
+from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._journal import Journal
 from ._presence import Slot
 from ._records import Object, encode, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, get, post
+from ._workspace import Workspace
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
@@ -96,6 +97,7 @@ class Hold:
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
         self.over = asyncio.Event()
         self.journal = Journal(session, grant)
+        self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self._loss: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
@@ -133,6 +135,9 @@ class Hold:
 
     def close_journal(self) -> None:
         self.journal.close(last=self.ended != "detached")
+
+    def remove_workspace(self) -> None:
+        self.workspace.remove(succeeded=(self.ended or self.ended_elsewhere) in ("done", "detached"))
 
     def loss(self) -> LeaseLost | None:
         """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
@@ -314,7 +319,7 @@ class Claim:
                 losses = (hold.loss() for hold in self.holds if not (hold.ended_elsewhere or hold.reported))
                 loss = next(filter(None, losses), None)
                 closing = self.session.clean_up(self.close(cause))
-                if not isinstance(cause, GeneratorExit | Unavailable):
+                if not isinstance(cause, GeneratorExit | Unavailable) or postponement(cause):
                     hurried = loss or (cause and postponement(cause) is None)
                     await run(linger(closing, PARTING_TIME if hurried else self.session.config.timeout))
                 if self._refused_delay:  # The caller would otherwise believe that the item waits.
@@ -460,6 +465,8 @@ class Claim:
             await self._settle(cause)
         for hold in self.holds:
             hold.close_journal()
+            if hold.workspace.close():
+                await in_thread(hold.remove_workspace)
         if not self.slot:  # A worker's last words go with its next report.
             await self.session.reporter.flush(PARTING_TIME, [hold.journal for hold in self.holds])
         elif self._slot_loop:

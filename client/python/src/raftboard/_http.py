@@ -96,6 +96,7 @@ class Node:
         headers = {"Host": self.url.netloc, "User-Agent": USER_AGENT, "Content-Length": str(len(body)), **headers}
         head = "".join(f"{name}: {value}\r\n" for name, value in headers.items() if value)
         self._busy.add(connection)
+        connection.wants_range = "Range" in headers
         try:
             connection.send(f"{method} {self.url.path}{target} HTTP/1.1\r\n{head}\r\n".encode(), body)
             return await connection.read_response()

@@ -3,13 +3,16 @@
 import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 from copy import deepcopy
+from dataclasses import replace
 from typing import Any, Literal
 
 from ._client import Client
+from ._disk import Attach
 from ._errors import NotFound
 from ._holding import send_txn
 from ._records import Entry, Object, Result, encode
 from ._session import Request, get, post
+from ._transfer import Progress
 
 MUTATE_ATTEMPTS = 4
 
@@ -62,6 +65,8 @@ class KeyCalls(Client):
         summary: str | None = None,
         source: str | None = None,
         cites: Sequence[str] = (),
+        attach: Attach = (),
+        progress: Progress | None = None,
         lease: str | None = None,
         for_claim: str | None = None,
         idempotency_key: str | None = None,
@@ -69,12 +74,14 @@ class KeyCalls(Client):
         """Create a key, or replace the version that you read. The result is false after a conflict.
 
         With a handle in `lease`, the write happens only while you hold that lease. With one in
-        `for_claim`, the next holder of that item is told of this partial work.
+        `for_claim`, the next holder of that item is told of this partial work. `attach` has paths of
+        files and directories, or what `upload` has returned, which also explains `progress`.
         """
         query = dict(
             if_version=if_version, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim
         )
-        return await self._write(Request("PUT", f"keys/{key}", encode(value), query, key=idempotency_key or None))
+        request = Request("PUT", f"keys/{key}", encode(value), query, key=idempotency_key or None)
+        return await self._write_value(request, attach, progress)
 
     async def append(
         self,
@@ -85,13 +92,22 @@ class KeyCalls(Client):
         summary: str | None = None,
         source: str | None = None,
         cites: Sequence[str] = (),
+        attach: Attach = (),
+        progress: Progress | None = None,
         lease: str | None = None,
         for_claim: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
-        """Add an item to a key. `lease` and `for_claim` work as in `set`."""
+        """Add an item to a key. `attach`, `lease` and `for_claim` work as in `set`."""
         query = dict(unique=unique, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim)
-        return await self._write(Request("POST", f"append/{key}", encode(value), query, key=idempotency_key or None))
+        request = Request("POST", f"append/{key}", encode(value), query, key=idempotency_key or None)
+        return await self._write_value(request, attach, progress)
+
+    async def _write_value(self, request: Request, attach: Attach, progress: Progress | None) -> Result:
+        if attach and (files := await self._attach(attach, progress)):
+            body = b'{"value":%b,"attachments":%b}' % (request.body, encode(files))
+            request = replace(request, body=body, query=request.query | {"envelope": True})
+        return await self._write(request)
 
     async def delete(
         self, key: str, *, if_version: int | None = None, lease: str | None = None, idempotency_key: str | None = None

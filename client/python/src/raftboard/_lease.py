@@ -5,16 +5,21 @@ import logging
 import warnings
 from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from ._block import AsyncBlock, lock_block
+from ._config import File
+from ._disk import Attach
 from ._engine import Runner, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node
 from ._holding import Hold, failure_reason, release_later, retry_delay
+from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
 from ._records import Attempt, Need, Object, PathLock, Result, Retried, encode, given, millis
 from ._session import Request, post
+from ._transfer import Progress
 
 
 class Grant:
@@ -78,6 +83,28 @@ class ItemGrant(Grant):
         if "input_gone" in self._claimed:
             raise Gone.make("compacted", f"the input of {self.key} is gone", "write checkpoints to another key")
         return self._claimed.get("input")
+
+    @property
+    def input_dir(self) -> Path:
+        """The item's files, with those of its prerequisites' results below needs/KEY/.
+
+        A worker fetches them before the job. After a claim of your own, call `download` first.
+        """
+        space = self._held.workspace
+        if not space.inputs and self._may_have_files:
+            raise RuntimeError(f"the files of {self.key} are not here yet: call lease.download() first")
+        return space.inputs or space.directory("in")
+
+    @property
+    def output_dir(self) -> Path:
+        """A directory whose files are attached to the result. Like `input_dir`, it goes with the job or block."""
+        space = self._held.workspace
+        space.outputs = space.outputs or space.directory("out")
+        return space.outputs
+
+    @property
+    def _may_have_files(self) -> bool:
+        return self._held.adopted or bool(self.json.get("has_attachments"))
 
     @property
     def needs(self) -> list[Need]:
@@ -197,19 +224,34 @@ async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator
 class AsyncLease(ItemGrant, AsyncGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
+    async def download(self, directory: File | None = None, *, progress: Progress | None = None) -> Path:
+        """Fetch the files of `input_dir`, or put them into a directory that stays. Return the directory."""
+        space = self._held.workspace
+        target = (space.inputs or space.directory("in")) if directory is None else Path(directory)
+        with excusing_full_disk([self._held]):
+            target.mkdir(parents=True, exist_ok=True)
+            if target != space.inputs and self._may_have_files:
+                await fetch_inputs(self._held, self._run, target, progress)
+        space.inputs = target
+        return target
+
     async def complete(
         self,
         result: Any = None,
         *,
         results_key: str | None = None,
         cites: Sequence[str] = (),
+        attach: Attach = (),
+        progress: Progress | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
         """Mark the item as done, and store the result under its key or under `results_key`.
 
+        The result gets the files in `output_dir`, and those of `attach` as in `set`.
         Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
         """
-        body = encode({"result": result} | given(results_key=results_key, cites=cites))
+        files = await store_outputs(self._held, self._run, attach, progress)
+        body = encode({"result": result} | given(results_key=results_key, cites=cites) | files)
         return await self._finish(
             Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None), "done"
         )

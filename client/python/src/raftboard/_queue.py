@@ -10,8 +10,9 @@ from ._block import claim_block
 from ._causes import StopWork
 from ._client import Client
 from ._config import setting
+from ._disk import Attach
 from ._engine import backoff, now
-from ._errors import Error, NotDone, UnknownOutcome, needs_new_node
+from ._errors import Error, NotDone, NotFound, UnknownOutcome, needs_new_node
 from ._holding import AdoptedClaim, BorrowedClaim, Claim
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
@@ -21,6 +22,7 @@ from ._records import Object, Result, encode, millis
 from ._room import check_backlog
 from ._rules import Counts
 from ._session import Request, get
+from ._transfer import Progress, Transfer, references
 from ._worker import Flag, Worker, WorkSummary
 
 
@@ -35,24 +37,30 @@ class QueueCalls(Client):
         needs: Sequence[str] = (),
         after: Sequence[str] = (),
         assignee: str | None = None,
+        attach: Attach = (),
+        progress: Progress | None = None,
         lease: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
         """Post one item. The result is false if the key exists. `Item` explains the options.
 
-        With a handle in `lease`, the item is posted only while you hold that lease.
+        With a handle in `lease`, the item is posted only while you hold that lease. `upload` explains `progress`.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         body = encode(item_json(item))
+        if attach and (files := await self._attach(attach, progress)):
+            body = encode(item_json(item) | {"attachments": files})
         with needs_new_node():
             return await self._write(Request("POST", "items", body, {"lease": lease}, key=idempotency_key or None))
 
-    async def post_all(self, items: Iterable[Item], *, wait: float = 0, lease: str | None = None) -> Posted:
+    async def post_all(
+        self, items: Iterable[Item], *, wait: float = 0, lease: str | None = None, progress: Progress | None = None
+    ) -> Posted:
         """Post any number of items in batches, prerequisites first. Existing items stay as they are.
 
         It first checks the namespaces, the sizes and the room, and posts nothing if the list cannot
         fit. With `wait`, it instead posts as room appears, and gives up after so many seconds without
-        progress. `lease` works as in `post`.
+        progress. `lease` works as in `post`. The files of each batch are uploaded just before it.
 
         An error may leave earlier batches on the board. Post the same list again to add the rest.
         """
@@ -61,10 +69,25 @@ class QueueCalls(Client):
         backlog = await self._run.compute(prepare, list(items))
         if len(backlog.requests) > 1:  # The board takes all of one request or nothing.
             await check_backlog(self, backlog, needs_room=not wait)
+        transfer = Transfer(self._session, self._run, progress)
+        await transfer.check_limits(list(backlog.files.values()))
+
+        async def post_with_files(body: Object, skip_posted: bool) -> Object:
+            for row in body["items"]:
+                if found := backlog.files.get(row["key"]):
+                    upload = transfer.upload_unless_posted(row["key"], found) if skip_posted else transfer.upload(found)
+                    row["attachments"] = references(await upload)
+            try:
+                return await self._post_batch(Request("POST", "items", encode(body), {"lease": lease}), wait)
+            except NotFound as error:
+                if not (skip_posted and error.json.get("field") == "ticket"):
+                    raise
+                return await post_with_files(body, skip_posted=False)  # An item was purged meanwhile.
+
         total = Posted()
         for body in backlog.requests:
             try:
-                answer = await self._post_batch(Request("POST", "items", encode(body), {"lease": lease}), wait)
+                answer = await post_with_files(body, skip_posted=True)
             except Error as error:
                 if sent := body["backlog"]["offset"]:
                     taken = f"The board has taken {sent} of the {len(backlog.value_bytes)} items."
@@ -161,6 +184,7 @@ class QueueCalls(Client):
             lease = (await self._acquire(claim, 0))[0]
             if lease and isinstance(claim, BorrowedClaim):
                 lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
+                lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
             yield lease
 
     async def _acquire(self, claim: Claim, wait: float) -> list[AsyncLease]:
@@ -189,6 +213,9 @@ class QueueCalls(Client):
         fails on attempt `max_attempts` is parked, as is one whose result is too large. Without that
         limit or one in the namespace, an item that always fails is tried for ever. RetryAfter
         delays the item without using an attempt, and Permanent parks it.
+
+        The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
+        its result. While the store is down or full, such items are delayed without using attempts.
 
         A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
         An async job is cancelled. A blocking job finds its lease lost, and if it does not return within

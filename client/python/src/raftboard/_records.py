@@ -103,6 +103,21 @@ def invalidation_in(members: Object) -> Invalidation | None:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Attachment(Record):
+    """A file. One from `upload` has the `ticket` that attaches it, and one from a read has the `ref` of its version."""
+
+    name: str
+    size: int
+    sha256: str
+    ref: str = field(default="", compare=False)
+    ticket: str = field(default="", compare=False, repr=False)
+
+
+def attachments_in(members: Object, name: str, ref: str) -> list[Attachment]:
+    return [Attachment.parse(file | {"ref": ref}) for file in members.get(name, ())]
+
+
+@dataclass(frozen=True, kw_only=True)
 class Entry(Record):
     """One version of a key.
 
@@ -130,6 +145,11 @@ class Entry(Record):
     def parse(cls, members: Object) -> Self:
         entry = super().parse(members)
         return replace(entry, invalidated=invalidation_in(members)) if entry.invalidated else entry
+
+    @property
+    def attachments(self) -> list[Attachment]:
+        """The files of this version, which `download` saves."""
+        return attachments_in(self.json, "attachments", f"{self.key}@{self.version}")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -180,6 +200,16 @@ class ItemResult(Record):
     result_withheld: bool = False
     status: str = "done"
     reason: str = ""
+
+    @property
+    def attachments(self) -> list[Attachment]:
+        """The files of the result, which `download` saves."""
+        return attachments_in(self.json, "attachments", self.json.get("result_ref", ""))
+
+    @property
+    def input_attachments(self) -> list[Attachment]:
+        """The files with which the item was posted."""
+        return attachments_in(self.json, "input_attachments", self.json.get("input_ref", ""))
 
     @property
     def landing(self) -> Landing | None:

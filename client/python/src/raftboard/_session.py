@@ -66,6 +66,7 @@ class Request:
     renews: float = 0  # The duration of the lease that the request renews.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
     plainer: Callable[[], bytes] | None = None  # Gives the body for a node that does not know or take all of this one.
+    piece: range | None = None  # The bytes of a file that it moves. Those of a download come as `data`.
 
     @property
     def on_board(self) -> bool:
@@ -107,6 +108,7 @@ class Session:
         self.endings = Endings(self._ask_endings)
         self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
+        self.piece_sizes: dict[str, int] = {}  # By method, since a link may be thin in one direction only.
         self._rev = 0  # The highest that an answer has shown.
         self._went_back: Object | None = None
         self._has_loop = False
@@ -128,7 +130,8 @@ class Session:
         if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
             await self._nest()
         began, seen = now(), self._rev
-        weight = 0 if request.wait or request.renews else await self.window.enter(request.kind, len(request.body))
+        passes = (request.wait and not request.piece) or request.renews
+        weight = 0 if passes else await self.window.enter(request.kind, len(request.body))
         try:
             async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
                 # Time in the queue counts only while the cluster answers nobody.
@@ -269,17 +272,20 @@ class Call:
         writes = self.on_board and request.method != "GET" and not request.renews
         item = item_behind(session.config.board, session.incarnation) if writes else ""
         self.headers = {
-            "Content-Type": "application/json",
+            "Content-Type": "application/json" if request.piece is None else "application/octet-stream",
             "Idempotency-Key": check_header("idempotency_key", key),
             "Raftboard-Agent": session.agent if request.as_agent else "",
+            "Raftboard-Attachments": "true",
             "Raftboard-Incarnation": session.incarnation if self.on_board else "",
             "Raftboard-Item": check_header("RAFTBOARD_KEY", item),
             "Raftboard-Lean-Grants": "true" if request.kind == "claim" else "",
         }
+        if request.piece and request.method == "GET":
+            self.headers["Range"] = f"bytes={request.piece[0]}-{request.piece[-1]}"
 
     @property
     def in_doubt(self) -> bool:
-        return self.unanswered > 0 and self.request.method != "GET"
+        return self.unanswered > 0 and self.request.method != "GET" and self.request.piece is None
 
     async def run(self) -> Object:
         try:
@@ -291,6 +297,7 @@ class Call:
     async def _try_nodes(self) -> Object:
         session, tries, timeouts = self.session, 0, 0
         answer: Object = {}
+        without_store: set[Node] = set()
         while now() < self.deadline and not self._misconfigured():
             node, token = session.nodes[0], session.token
             rounds, position = divmod(tries, len(session.nodes))
@@ -318,6 +325,11 @@ class Call:
                 if code == "limit_requests":
                     pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
                 elif code in ("unavailable", "read_timeout", "slow_reader"):
+                    session.move_on(node)
+                elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
+                    without_store.add(node)
+                    if len(without_store) == len(session.nodes):
+                        return answer
                     session.move_on(node)
                 elif self.in_doubt and (code in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"):
                     break
@@ -349,7 +361,8 @@ class Call:
         try:
             exchange = node.exchange(connection, request.method, self.target, self.headers | credentials, request.body)
             response = await attempt.answer(connection, exchange, request.wait, self._arriving)
-            answer = _decode(response)
+            has_data = request.piece and response.status == 206 and response.body
+            answer: Object = {"data": response.body} if has_data else _decode(response)
         except (NotANode, ClientRefused, Throttled):
             self.unanswered -= 1
             raise

@@ -6,10 +6,12 @@ from typing import Any
 
 from ._backlog import key_list
 from ._client import Client
+from ._disk import Attach
 from ._engine import log
 from ._errors import Error, needs_new_node
 from ._records import Object, Record, encode, given, millis
 from ._session import Request
+from ._transfer import Progress
 
 STEERING_TIME = 600.0  # One request takes all steps, however many items there are.
 
@@ -89,6 +91,8 @@ class SteeringCalls(Client):
         after: Sequence[str] | None = None,
         assignee: str | None = None,
         value: Any = _UNCHANGED,
+        attach: Attach | None = None,
+        progress: Progress | None = None,
         reason: str = "",
         status: str | Sequence[str] | None = None,
         dry_run: bool = False,
@@ -97,7 +101,8 @@ class SteeringCalls(Client):
         """Change items that nobody holds. What you leave out stays as it is. See `cancel` for the rest.
 
         `delay` counts from now, and 0 ends a delay. `needs` and `after` replace their lists.
-        The assignee "" lets anybody claim the item.
+        The assignee "" lets anybody claim the item. `attach` replaces the files of the input, so []
+        removes them. To keep some, add them from the `attachments` of its entry.
         """
         body = given(
             priority=priority,
@@ -109,6 +114,8 @@ class SteeringCalls(Client):
         )
         if value is not _UNCHANGED:
             body["value"] = value
+        if attach is not None:
+            body["attachments"] = [] if dry_run else await self._attach(attach, progress)
         return await self._steer("edit", items, status, dry_run, idempotency_key, body)
 
     async def _steer(
@@ -127,8 +134,8 @@ class SteeringCalls(Client):
             return Steered.parse({"changed": 0, "dry_run": dry_run})
         statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
-        redoes = verb == "retry" and "dependents" in body
-        with needs_new_node("0.4.0", "feature level 4") if redoes else needs_new_node():
+        needs_level_4 = "attachments" in body or (verb == "retry" and "dependents" in body)
+        with needs_new_node("0.4.0", "feature level 4") if needs_level_4 else needs_new_node():
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

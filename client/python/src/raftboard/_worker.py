@@ -11,11 +11,20 @@ from dataclasses import dataclass, field
 from itertools import chain, count
 from typing import Any, Generic, Protocol, TypeVar
 
-from ._causes import Permanent, StopWork, is_clean_exit, is_interruption, is_stray_cancellation, postponement
+from ._causes import (
+    Permanent,
+    StopWork,
+    holds_up_files,
+    is_clean_exit,
+    is_interruption,
+    is_stray_cancellation,
+    postponement,
+)
 from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
+from ._jobfiles import excusing_full_disk, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._origin import writes_under
@@ -129,7 +138,7 @@ class BaseWorker(ABC, Generic[C]):
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
-        self._interrupted = self._warned = self._looked_below = False
+        self._interrupted = self._warned = self._warned_of_files = self._looked_below = False
         self._offer_limit_at = 0.0
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
@@ -266,6 +275,9 @@ class BaseWorker(ABC, Generic[C]):
             del self._working[claim]
             for hold in holds:
                 hold.close_journal()
+                if hold.workspace.close():
+                    hold.remove_workspace()
+                    self._warned_of_files &= hold.ended != "done" or not hold.workspace.sent
                 claim.left_leases |= not hold.settled
                 self._presence.backing_off &= hold.ended != "done"
             with self._counting:
@@ -309,12 +321,15 @@ class BaseWorker(ABC, Generic[C]):
         try:
             if not lease._held.ended:
                 await self._complete(claim, lease, result)
-        except (TypeError, ValueError, RecursionError) as error:  # The result is not JSON.
+        except (TypeError, ValueError, RecursionError, OSError) as error:  # The result is not JSON, or a file is unfit.
             await self._fail(lease, error)
         except LeaseLost:
             if not lease._held.ended_elsewhere:
                 raise
         except Error as error:
+            if (delay := postponement(error)) is not None:
+                lease._held.keep_cause(error)
+                return await self._postpone(lease, delay, error)
             if passes(error) or error.code == "limit_board_bytes":
                 raise
             await self._fail(lease, error)
@@ -322,11 +337,12 @@ class BaseWorker(ABC, Generic[C]):
     async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
         """Keep trying while the lease lives, because giving up would throw finished work away."""
         key, failures = None, 0
+        files = await store_outputs(lease._held, self.client._run)
         while True:
             if key is None:  # A repeat under the same key needs the same body.
                 # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
                 chains = self._chains(claim) and not claim.session.window.has_line
-                body = encode({"result": result} | (given(**claim.body) if chains else {}))
+                body = encode({"result": result} | files | (given(**claim.body) if chains else {}))
             try:
                 request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
                 await self.client._run(claim.complete(request))
@@ -339,7 +355,13 @@ class BaseWorker(ABC, Generic[C]):
                 await self._pause(error, failures)
                 failures += 1
 
-    async def _postpone(self, lease: AsyncLease, delay: float) -> None:
+    def _warn_of_files(self, cause: object) -> None:
+        if holds_up_files(cause) and not self._warned_of_files:
+            self._warned_of_files = True
+            log.warning("the worker postpones items with files, which uses no attempts: %s", cause)
+
+    async def _postpone(self, lease: AsyncLease, delay: float, cause: BaseException) -> None:
+        self._warn_of_files(cause)
         lease.check()
         if not lease._held.ended:
             await lease.release(retry_after=delay)
@@ -362,7 +384,8 @@ class BaseWorker(ABC, Generic[C]):
             try:
                 await send(park=True)
                 if oversized:
-                    log.warning("%s is parked: raise max_value_bytes or return less, and then unpark it", lease.key)
+                    limit = "the limit" if lease._held.workspace.sent else "max_value_bytes"
+                    log.warning("%s is parked: raise %s or return less, and then unpark it", lease.key, limit)
                 return
             except Error as refusal:
                 if refusal.code != "not_active":  # Feature level 1 cannot park.
@@ -404,7 +427,9 @@ class Worker(BaseWorker[ChainedClaim]):
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
-            with writes_under([lease._held]), logging_cause(lease._held):
+            with writes_under([lease._held]), logging_cause(lease._held), excusing_full_disk([lease._held]):
+                if lease._may_have_files:
+                    await lease.download()
                 result = await self.function(lease)
             if lease._held.halt():  # What a stopped job returns is no result.
                 lease.check()
@@ -415,7 +440,7 @@ class Worker(BaseWorker[ChainedClaim]):
             if is_interruption(error) and not is_stray_cancellation(error):
                 raise
             if (delay := postponement(error)) is not None:
-                return await self._postpone(lease, delay)
+                return await self._postpone(lease, delay, error)
             if not ends_worker(error):
                 return await self._fail(lease, error)
             self._stopped = True

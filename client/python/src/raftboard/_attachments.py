@@ -1,0 +1,34 @@
+"""Uploads and downloads of attachments."""
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from ._client import Client
+from ._config import File
+from ._disk import Attach
+from ._records import Attachment, attachments_in
+from ._session import get
+from ._transfer import Progress, Transfer
+
+
+class AttachmentCalls(Client):
+    async def upload(self, paths: Attach, *, progress: Progress | None = None) -> list[Attachment]:
+        """Store files, for `attach` in any number of writes. A directory's files are named below its name.
+
+        `progress` is called with a file's name, the bytes that are done, and its size.
+        To attach a file under another name, pass `dataclasses.replace(file, name=...)`.
+        """
+        return await Transfer(self._session, self._run, progress).attach(paths)
+
+    async def download(
+        self, files: str | Iterable[Attachment], directory: File, *, progress: Progress | None = None
+    ) -> list[Path]:
+        """Save the files of a key or "KEY@VERSION", or some `attachments` of an entry or result, as directory/NAME.
+
+        A file appears only when it is whole and has its SHA-256. One that is there already is not fetched again.
+        """
+        transfer = Transfer(self._session, self._run, progress)
+        if isinstance(files, str):
+            (row,) = (await transfer.send(get("attachments", ref=files)))["rows"]
+            files = attachments_in(row, "attachments", row["ref"])
+        return await transfer.download(((file.name, file) for file in files), Path(directory))

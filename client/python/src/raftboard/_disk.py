@@ -1,0 +1,136 @@
+"""Finds the files to attach, and the places for those that arrive. No link below a given path is followed."""
+
+import hashlib
+import os
+import re
+import stat
+import sys
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from io import BufferedReader
+from itertools import islice
+from pathlib import Path, PurePosixPath
+
+from ._config import File
+from ._errors import Error
+from ._records import Attachment
+
+# As in internal/attachname.
+MAX_FILES = 1000
+MAX_NAME_BYTES = 512
+NEEDS_DIR = "needs"
+_NOT_IN_NAMES = re.compile(r"[\x00-\x1f\x7f-\x9f\\\ud800-\udfff]")
+_NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)', re.I)
+
+Attach = Sequence[File | Attachment]
+
+
+@dataclass(frozen=True)
+class LocalFile:
+    """A regular file, as it was when it was found."""
+
+    name: str
+    path: str
+    size: int
+    state: tuple[int, ...]
+
+    def open(self) -> BufferedReader:
+        """Opening a pipe that has taken the file's place must not hang."""
+        return open(self.path, "rb", opener=lambda path, flags: os.open(path, flags | getattr(os, "O_NONBLOCK", 0)))
+
+    def read(self, opened: BufferedReader, count: int) -> bytes:
+        data = opened.read(count)
+        if _state(os.fstat(opened.fileno())) != self.state or len(data) != count:
+            raise ValueError(f"{self.path!r} has changed during the upload: attach it once it is complete")
+        return data
+
+    def describe(self) -> Attachment:
+        with self.open() as opened:
+            sha256 = hashlib.file_digest(opened, "sha256").hexdigest()
+        return Attachment.parse({"name": self.name, "size": self.size, "sha256": sha256})
+
+
+Found = Sequence[LocalFile | Attachment]
+
+
+def _state(status: os.stat_result) -> tuple[int, ...]:
+    return status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns
+
+
+def _is_directory(status: os.stat_result) -> bool:
+    if sys.platform == "win32" and status.st_reparse_tag == stat.IO_REPARSE_TAG_MOUNT_POINT:
+        return False  # A junction is a link too.
+    return stat.S_ISDIR(status.st_mode)
+
+
+def find(attach: Attach, outputs: Path | None = None) -> Found:
+    """A file gets its base name, and a directory's files stand below its name. Those of `outputs` do not."""
+    if isinstance(attach, str | bytes | os.PathLike):
+        raise TypeError(f"the files to attach are a list: write [{attach!r}]")
+
+    def each() -> Iterator[LocalFile | Attachment]:
+        if outputs:
+            yield from _walk(str(outputs), "", outputs.lstat())
+        for given in attach:
+            if isinstance(given, Attachment):
+                yield given
+            else:
+                yield from _walk(os.path.realpath(given), os.path.basename(os.path.abspath(given)), os.stat(given))
+
+    return _checked(each())
+
+
+def _walk(path: str, name: str, status: os.stat_result) -> Iterator[LocalFile]:
+    if _is_directory(status):
+        for child in sorted(os.listdir(path)):
+            below = os.path.join(path, child)
+            yield from _walk(below, f"{name}/{child}" if name else child, os.lstat(below))
+    elif stat.S_ISREG(status.st_mode):
+        yield LocalFile(name, path, status.st_size, _state(status))
+    else:
+        raise ValueError(f"{path!r} is a link or a special file: remove it, or put a copy in its place")
+
+
+def _checked(files: Iterator[LocalFile | Attachment]) -> Found:
+    found = list(islice(files, MAX_FILES + 1))
+    if len(found) > MAX_FILES:
+        raise Error.make("too_large", f"there are more than {MAX_FILES} files", "put them into an archive")
+    names = Counter(file.name for file in found)
+    for name, count in names.items():
+        if _segments(name)[0] == NEEDS_DIR:
+            raise ValueError(f"the name {name!r} is reserved for the files of prerequisites: rename it")
+        if len(name.encode()) > MAX_NAME_BYTES:
+            raise ValueError(f"the name {name!r} has more than {MAX_NAME_BYTES} bytes: shorten it")
+        if count > 1 or any(str(parent) in names for parent in PurePosixPath(name).parents):
+            raise ValueError(f"the name {name!r} collides with that of another file: rename one, or attach a directory")
+    return found
+
+
+def _segments(name: str) -> list[str]:
+    segments = name.split("/")
+    if _NOT_IN_NAMES.search(name) or {"", ".", ".."} & set(segments):
+        raise ValueError(f"{name!r} cannot name a file: use a relative path in UTF-8, without \\ or control characters")
+    return segments
+
+
+def make_room(directory: Path, name: str) -> Path:
+    """Make the directories that lead to a file, and return its path."""
+    segments = _segments(name)
+    if sys.platform == "win32" and any(map(_NOT_ON_WINDOWS.search, segments)):
+        raise ValueError(f"Windows allows no file with the name {name!r}: attach it under another")
+    directory.mkdir(parents=True, exist_ok=True)
+    for segment in segments[:-1]:
+        directory /= segment
+        if not os.path.lexists(directory):
+            directory.mkdir(exist_ok=True)
+        if not _is_directory(directory.lstat()):
+            raise ValueError(f"{str(directory)!r} is a link or a file, so {name!r} cannot be saved: move it away")
+    return directory / segments[-1]
+
+
+def has_content(path: Path, file: Attachment) -> bool:
+    if path.is_symlink() or not path.is_file() or path.stat().st_size != file.size:
+        return False
+    with path.open("rb") as opened:
+        return hashlib.file_digest(opened, "sha256").hexdigest() == file.sha256

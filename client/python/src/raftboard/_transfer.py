@@ -1,0 +1,170 @@
+"""Moves files in pieces. Each is a request of its own, so a transfer continues on any node and needs little memory.
+
+These coroutines run in the caller's thread, where neither a slow disk nor a callback can hold up a renewal.
+"""
+
+import hashlib
+import os
+import secrets
+from collections import ChainMap
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import BinaryIO
+
+from ._disk import Attach, Found, LocalFile, find, has_content, make_room
+from ._engine import Runner, now
+from ._errors import Error, NotFound, needs_new_node
+from ._records import Attachment, Object
+from ._session import MAX_BODY_BYTES, Request, Session, get
+
+Progress = Callable[[str, int, int], object]  # It gets a file's name, the bytes that are done, and its size.
+
+LEAST_PIECE = 64 << 10
+FIRST_PIECE = 256 << 10
+PIECE_TIME = 2.0
+STORE_TIME = 30.0  # How long a living node may wait for its store.
+UPLOAD_STARTS = 3
+DEFAULT_ITEM_BYTES = 20 << 30  # As in fsm/state/limits.go.
+
+
+def references(files: Iterable[Attachment]) -> list[Object]:
+    """Name uploaded files in a write."""
+    return [{"name": file.name, "size": file.size, "sha256": file.sha256, "ticket": file.ticket} for file in files]
+
+
+class Transfer:
+    def __init__(self, session: Session, run: Runner, progress: Progress | None = None) -> None:
+        self._session, self._run = session, run
+        self._progress = progress or (lambda name, done, size: None)
+        self._uploaded: dict[LocalFile, Attachment] = {}  # Many items may have the same file.
+        self._described: dict[LocalFile, Attachment] = {}
+
+    async def send(self, request: Request) -> Object:
+        return await self._run(self._send(request))
+
+    async def _send(self, request: Request) -> Object:
+        with needs_new_node("0.4.0", "feature level 4"):
+            return await self._session.send(request)
+
+    def _piece_size(self, method: str) -> int:
+        return self._session.piece_sizes.get(method, FIRST_PIECE)
+
+    async def _send_piece(self, request: Request) -> Object:
+        """Fit the next piece to the link, so that a broken connection costs only seconds."""
+        began, size = now(), self._piece_size(request.method)
+        answer = await self.send(request)
+        took, moved = max(now() - began, 0.001), len(request.piece or ())
+        if moved >= size or (moved >= LEAST_PIECE and took > PIECE_TIME):
+            fitting = min(int(moved * PIECE_TIME / took), 4 * size, MAX_BODY_BYTES)
+            self._session.piece_sizes[request.method] = max(fitting - fitting % LEAST_PIECE, LEAST_PIECE)
+        return answer
+
+    async def attach(self, attach: Attach, outputs: Path | None = None) -> list[Attachment]:
+        found = await self._run.compute(find, attach, outputs)
+        await self.check_limits([found])
+        return await self.upload(found)
+
+    async def check_limits(self, versions: Sequence[Found]) -> None:
+        """Refuse what is too large before any of it is sent."""
+        local = [file for found in versions for file in found if isinstance(file, LocalFile)]
+        if len(versions) < 2 and sum(file.size for file in local) <= LEAST_PIECE:  # Asking would take longer.
+            return
+        if local:
+            await self.send(_upload_request(max(local, key=lambda file: file.size), 0, b"", ""))
+        board = await self.send(get(f"/v1/boards/{self._session.config.board}"))
+        limit = board.get("max_item_attachment_bytes") or DEFAULT_ITEM_BYTES
+        for found in versions:
+            if (size := sum(file.size for file in found)) > limit:
+                message = f"{found[0].name!r} and the files beside it have {size} bytes, and the limit is {limit}"
+                hint = "attach less, or raise max_item_attachment_bytes with `raftboard board settings`"
+                raise Error.make("too_large", message, hint, got=size, limit=limit)
+
+    async def upload(self, found: Found) -> list[Attachment]:
+        for file in found:
+            if isinstance(file, LocalFile) and file not in self._uploaded:
+                self._uploaded[file] = await self._upload(file, UPLOAD_STARTS)
+        return [self._uploaded[file] if isinstance(file, LocalFile) else file for file in found]
+
+    async def upload_unless_posted(self, key: str, found: Found) -> list[Attachment]:
+        """The board only compares the files of an item that it has, so a list that is posted again sends no bytes."""
+        new = [file for file in found if isinstance(file, LocalFile) and file not in self._uploaded]
+        if not (new and (await self.send(get("keys", pattern=key, limit=1)))["keys"]):
+            return await self.upload(found)
+        for file in new:
+            if file not in self._described:
+                self._described[file] = await self._run.compute(file.describe)
+        known = ChainMap(self._uploaded, self._described)
+        return [known[file] if isinstance(file, LocalFile) else file for file in found]
+
+    async def _upload(self, file: LocalFile, starts: int) -> Attachment:
+        def read(count: int) -> bytes:
+            digest.update(data := file.read(opened, count))
+            return data
+
+        digest, done = hashlib.sha256(), 0
+        answer: Object = {}
+        with file.open() as opened:
+            while not answer or done < file.size:
+                data = await self._run.compute(read, min(self._piece_size("POST"), file.size - done))
+                try:
+                    answer = await self._send_piece(_upload_request(file, done, data, answer.get("resume", "")))
+                except NotFound as error:
+                    if error.json.get("field") != "resume" or starts == 1:
+                        raise
+                    return await self._upload(file, starts - 1)
+                done += len(data)
+                self._progress(file.name, done, file.size)
+        if answer.get("attachment", {}).get("sha256") != digest.hexdigest():
+            raise _damaged(file.name)
+        return Attachment.parse(answer["attachment"])
+
+    async def download(self, files: Iterable[tuple[str, Attachment]], directory: Path) -> list[Path]:
+        """Save each file under the name that stands beside it."""
+        paths: list[Path] = []
+        alike: dict[str, Path] = {}  # Some file systems ignore the case of letters.
+        for name, file in files:
+            path = await self._run.compute(make_room, directory, name)
+            if await self._run.compute(has_content, path, file):
+                self._progress(name, file.size, file.size)
+            elif name.casefold() in alike and path.exists() and path.samefile(alike[name.casefold()]):
+                raise ValueError(f"two different files would be saved as {name!r}: give each its own directory")
+            else:
+                unfinished = path.with_name(f".raftboard-{secrets.token_hex(8)}")
+                try:
+                    with unfinished.open("xb") as opened:
+                        await self._download(name, file, opened)
+                    unfinished.replace(path)
+                finally:
+                    unfinished.unlink(missing_ok=True)
+            paths.append(path)
+            alike[name.casefold()] = path
+        return paths
+
+    async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:
+        def write(data: bytes) -> None:
+            digest.update(data)
+            opened.write(data)
+            opened.flush()
+
+        digest, done, query = hashlib.sha256(), 0, {"ref": file.ref, "name": file.name}
+        while done < file.size:
+            self._progress(name, done, file.size)
+            piece = range(done, min(done + self._piece_size("GET"), file.size))
+            answer = await self._send_piece(Request("GET", "download", query=query, wait=STORE_TIME, piece=piece))
+            await self._run.compute(write, answer["data"])
+            done += len(answer["data"])
+        if digest.hexdigest() != file.sha256:
+            raise _damaged(name)
+        await self._run.compute(os.fsync, opened)
+        self._progress(name, done, file.size)
+
+
+def _upload_request(file: LocalFile, offset: int, data: bytes, resume: str) -> Request:
+    """Without data, the node only checks the limits."""
+    query = {"name": file.name, "size": file.size, "resume": resume or None}
+    return Request("POST", "uploads", data, query, STORE_TIME, key="", piece=range(offset, offset + len(data)))
+
+
+def _damaged(name: str) -> Error:
+    hint = "repeat the transfer, and if it fails again, run `raftboard attachments check --verify`"
+    return Error.make("attachment_lost", f"{name!r} has arrived with another SHA-256", hint, field="damaged")

@@ -1,0 +1,73 @@
+"""The directories of one attempt. They are made when they are first used, and removed when it ends."""
+
+import os
+import shutil
+import tempfile
+import threading
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from ._causes import NoRoomOnDisk
+from ._engine import log, now
+
+LEAST_PATIENCE = 10.0
+
+
+@dataclass
+class Patience:
+    """How long a job's outputs wait for the store. The items of a batch share it, so that they wait only once."""
+
+    seconds: float
+    failing_since: float | None = None
+
+
+class Workspace:
+    def __init__(self, key: str) -> None:
+        self.inputs: Path | None = None  # Set once all files are there.
+        self.outputs: Path | None = None
+        self.sent = False  # An upload of outputs has begun.
+        self.shared_patience: Patience | None = None
+        self._key, self._began = key, now()
+        self._root: Path | None = None
+        self._maker = 0
+        self._removed = False
+        self._lock = threading.Lock()
+
+    def inherit(self, inputs: str, outputs: str) -> None:
+        """Use the directories of `raftboard work`, which also removes them. It may have been unable to make any."""
+        self.inputs, self.outputs = (Path(path) if os.path.lexists(path) else None for path in (inputs, outputs))
+
+    def patience(self) -> Patience:
+        return self.shared_patience or Patience(max(now() - self._began, LEAST_PATIENCE))
+
+    def directory(self, name: str) -> Path:
+        with self._lock:
+            if self._removed:
+                raise RuntimeError(f"the attempt at {self._key} is over: use its directories inside the job or block")
+            try:
+                if not self._root:
+                    self._root, self._maker = Path(tempfile.mkdtemp(prefix="raftboard-job-")), os.getpid()
+                (self._root / name).mkdir(exist_ok=True)
+            except OSError as error:
+                raise NoRoomOnDisk(error) from error
+            return self._root / name
+
+    def close(self) -> bool:
+        """Make no more directories, and say whether any are left to remove. A forked child leaves its parent's."""
+        self._removed = True
+        return bool(self._root) and self._maker == os.getpid()
+
+    def remove(self, succeeded: bool) -> None:
+        with self._lock:
+            root, self._root = self._root, None
+        if not root:
+            return
+        if succeeded and not self.sent and any(files for _, _, files in os.walk(root / "out")):
+            log.warning("the files in output_dir of %s are dropped: call lease.complete to attach them", self._key)
+        for directory, _, _ in os.walk(root):  # An archive may have brought read-only directories.
+            with suppress(OSError):
+                os.chmod(directory, 0o700)
+        shutil.rmtree(root, ignore_errors=True)
+        if root.exists():
+            log.warning("the directory of %s could not be removed, so remove it yourself: %s", self._key, root)

@@ -1,0 +1,321 @@
+import asyncio
+import errno
+import os
+import re
+import subprocess
+import sys
+import threading
+import tracemalloc
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+from cluster import Cluster
+
+import raftboard
+from raftboard import Item, _transfer, _workspace
+
+MIB = 1 << 20
+
+
+@pytest.fixture(autouse=True)
+def jobs(tmp_path, monkeypatch):
+    """Where the directories of jobs are made. None may stay."""
+    (jobs := tmp_path / "jobs").mkdir()
+    monkeypatch.setattr("tempfile.tempdir", str(jobs))
+    yield jobs
+    assert not list(jobs.iterdir())
+
+
+@pytest.fixture
+def file(tmp_path):
+    def write(name, content=b"text"):
+        (path := tmp_path / "source" / name).parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content)
+        return path
+
+    return write
+
+
+def tree(folder):
+    return {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def names(record):
+    return sorted(file.name for file in record.attachments)
+
+
+def rows(board):
+    return {row.key.removeprefix("claims/"): row for row in board.results("claims/*", unfinished=True)}
+
+
+def test_files_travel_with_every_kind_of_write(board, file, tmp_path):
+    content = {"docs/a b+%&#?ü.txt": b"odd\r\n", "docs/deep/empty": b"", "one.json": b'{"code":"forbidden"}'}
+    odd, _, one = [file(name, data) for name, data in content.items()]
+    assert board.set("draft", {"value": 1}, attach=[odd.parent, str(one)])
+    assert board.get("draft").value == {"value": 1}
+    board.download("draft", tmp_path / "got")
+    assert tree(tmp_path / "got") == content
+
+    (uploaded,) = board.upload([one])
+    board.append("findings/a", None, attach=[replace(uploaded, name="other")])
+    assert names(next(board.entries("findings/a"))) == ["other"]
+
+    board.post("claims/a", 1, attach=[one])
+    board.edit("claims/a", value=2)
+    board.edit("claims/a", attach=[*board.get("claims/a").attachments, file("two")])
+    with board.claim("claims/a") as lease:
+        with pytest.raises(RuntimeError, match="download"):
+            tree(lease.input_dir)
+        assert sorted(tree(lease.download())) == ["one.json", "two"]
+        (lease.output_dir / "made").write_bytes(b"new")
+        lease.complete(attach=[one])
+    row = rows(board)["a"]
+    board.download(row.attachments + row.input_attachments, tmp_path / "row")
+    assert tree(tmp_path / "row") == {"made": b"new", "one.json": content["one.json"], "two": b"text"}
+
+
+def test_a_list_uploads_each_file_once_and_again_only_after_a_purge(board, file, monkeypatch):
+    monkeypatch.setattr("raftboard._backlog.BATCH_ITEMS", 2)
+    shared, sent = file("shared"), []
+    items = [Item(f"claims/{n}", n, attach=[shared]) for n in range(3)]
+
+    def post():
+        return board.post_all(items, progress=lambda name, done, size: sent.append(name))
+
+    assert (post().posted, post(), sent) == (3, raftboard.Posted(existing=3), ["shared"])
+    board.work_batch("claims/*", lambda leases: [1] * len(leases), size=8, until_empty=True)
+    board.request("POST", "purge", {"pattern": "claims/*"})
+    assert (post().posted, len(sent), names(board.get("claims/2"))) == (3, 2, ["shared"])
+
+
+def test_what_cannot_be_attached_is_refused_before_it_is_sent(relay, configure, file):
+    configure(f"max_attachment_bytes={MIB}", f"max_item_attachment_bytes={MIB}")
+    (file("linked/a").parent / "link").symlink_to(small := file("small"))
+    os.mkfifo(small.with_name("pipe"))
+    for attach, text in [
+        ([small, file("huge", bytes(MIB + 1))], "too_large"),
+        ([small, file("large", bytes(MIB))], "max_item_attachment_bytes"),
+        ([small] * 1001, "more than 1000 files"),
+        ([small.with_name("linked")], "is a link"),
+        ([small.with_name("pipe")], "special file"),
+        ([small, file("other/small")], "collides"),
+        ([file("needs")], "reserved"),
+        ([file("line\nbreak")], "control characters"),
+        ([small.with_name("absent")], "No such file"),
+        (str(small), "are a list"),
+    ]:
+        with pytest.raises(Exception, match=text):
+            relay.board.post_all([Item("claims/a", 1, attach=[small]), Item("claims/b", 1, attach=attach)])
+    assert all(request.endswith(b"\r\n\r\n") for request in relay.requests.queue)
+
+
+def test_a_file_that_changes_during_its_upload_is_not_attached(board, file):
+    path = file("growing", bytes(MIB))
+    with pytest.raises(ValueError, match="has changed"):
+        board.set("draft", 1, attach=[path], progress=lambda *_: os.truncate(path, 2 * MIB))
+
+
+def test_a_download_stays_in_its_directory_and_leaves_no_wrong_file(board, file, tmp_path):
+    board.set("draft", 1, attach=[file("a"), file("sub/b").parent])
+    (got := tmp_path / "got").mkdir()
+    (got / "a").symlink_to(outside := file("outside/kept", b"kept"))
+    (got / "sub").symlink_to(outside.parent)
+    with pytest.raises(ValueError, match="is a link"):
+        board.download("draft", got)
+    assert (tree(outside.parent), (got / "a").read_bytes()) == ({"kept": b"kept"}, b"text")
+    first = board.get("draft").attachments[0]
+    with pytest.raises(ValueError, match="cannot name a file"):
+        board.download([replace(first, name="../a")], got)
+    with pytest.raises(raftboard.Error, match="another SHA-256"):
+        board.download([replace(first, sha256="0" * 64)], tmp_path / "wrong")
+    assert tree(tmp_path / "wrong") == {}
+
+
+def test_pieces_shrink_on_a_thin_link_and_survive_lost_answers(relay, file, monkeypatch):
+    monkeypatch.setattr(_transfer, "PIECE_TIME", 0.01)
+    relay.rate, done = 4 * MIB, []
+
+    def lose_last_answer_once(name, sent, size):
+        done.append(sent >> 10)
+        answers = iter([done != [256, 320]])
+        relay.on_answer = lambda request: next(answers, True)
+
+    assert relay.board.set("draft", 1, attach=[file("a", os.urandom(384 << 10))], progress=lose_last_answer_once)
+    assert (done[:2], done[-1]) == ([256, 320], 384)
+
+
+def test_transfers_continue_on_another_node_in_bounded_memory(binary, tmp_path, file):
+    path, steps = file("large", os.urandom(48 * MIB)), []
+
+    def kill_the_carrier(name, done, size):
+        steps.append(done)
+        if done > MIB and len(cluster.nodes) == 3:
+            cluster.kill(cluster.urls.index(board._session.nodes[0].url.geturl()))
+
+    flags = (f"--attachments={tmp_path}/store",)
+    with Cluster(binary, tmp_path, secure=False, flags=flags) as cluster, cluster.operator() as board:
+        until_the_store_works(board, file("small"))
+        tracemalloc.start()
+        try:
+            board.set("draft", 1, attach=[path], progress=kill_the_carrier)
+            assert steps == sorted(set(steps))
+            cluster.start(*{0, 1, 2} - set(cluster.nodes))
+            (saved,) = board.download("draft", tmp_path / "got", progress=kill_the_carrier)
+            assert tracemalloc.get_traced_memory()[1] < 32 * MIB
+        finally:
+            tracemalloc.stop()
+        assert len(cluster.nodes) == 2 and saved.read_bytes() == path.read_bytes()
+
+
+def until_the_store_works(board, path):
+    for _ in range(600):
+        try:
+            return board.upload([path])
+        except raftboard.Error as error:
+            assert error.code in ("store_unavailable", "not_active")
+            threading.Event().wait(0.1)
+    pytest.fail("the store does not work")
+
+
+@pytest.fixture(params=["work", "work_batch", "async work", "async work_batch"])
+def work(request, options):
+    """Run a function for one item under each kind of worker."""
+
+    def run(job, url=None, **more):
+        connection = options | ({"url": url, "board": "default"} if url else {})
+        method, function = request.param.split()[-1], job
+        if method == "work_batch":
+            function, more["size"] = lambda leases: [job(lease) for lease in leases], 8
+
+        async def call(argument):
+            return function(argument)
+
+        async def main():
+            async with raftboard.AsyncBoard(**connection) as board:
+                return await getattr(board, method)("claims/*", call, until_empty=True, max_attempts=1, **more)
+
+        if request.param.startswith("async"):
+            return asyncio.run(main())
+        with raftboard.Board(**connection) as board:
+            return getattr(board, method)("claims/*", function, until_empty=True, max_attempts=1, **more)
+
+    return run
+
+
+def test_a_job_gets_its_files_and_those_of_its_prerequisites(board, work, file, tmp_path):
+    def job(lease):
+        given = tree(lease.input_dir)
+        (lease.output_dir / "all").write_bytes(b"".join(sorted(given.values())))
+        return sorted(given)
+
+    board.post("claims/a", 1, attach=[file("a", b"A")])
+    board.post("claims/b", 1, attach=[file("b", b"B")], needs=["claims/a"])
+    assert work(job).done == 2
+    assert rows(board)["b"].result == ["b", "needs/claims/a/all"]
+    assert board.download("claims/b", tmp_path)[0].read_bytes() == b"AB"
+
+
+def test_an_item_without_files_costs_no_directory_and_no_request(relay, jobs):
+    relay.board.post("claims/a", 1)
+    relay.board.work("claims/*", lambda lease: os.listdir(jobs), until_empty=True)
+    assert rows(relay.board)["a"].result == []
+    assert not re.search(rb"/(attachments|uploads)", b"".join(relay.requests.queue))
+
+
+def test_a_damaged_input_or_an_unfit_output_fails_only_its_item(node, board, work, configure, file):
+    def job(lease):
+        if lease.input == "link":
+            (lease.output_dir / "link").symlink_to(file("outside"))
+        (lease.output_dir / "out").write_bytes(bytes(4 * MIB if lease.input == "large" else 1))
+
+    board.post("claims/damaged", 1, attach=[file("scan.pdf", content := os.urandom(3 * MIB))])
+    parts = (node.folder / "n0/attachments").glob("*/parts/*/*")
+    (part,) = [part for part in parts if part.read_bytes().endswith(content[-32:])]
+    part.write_bytes(part.read_bytes()[:-32] + bytes(32))
+    configure(f"max_attachment_bytes={MIB}")
+    board.post_all(Item(f"claims/{name}", name) for name in ("link", "large", "fine"))
+    with pytest.raises(raftboard.Stuck):
+        work(job)
+    found = rows(board)
+    assert re.search("attachment_lost.*scan.pdf", found["damaged"].reason)
+    assert "is a link" in found["link"].reason and "too_large" in found["large"].reason
+    assert names(found["fine"]) == ["out"]
+
+
+@contextmanager
+def broken(store):
+    away = store.rename(store.with_name("away"))
+    store.touch()
+    yield
+    store.unlink()
+    away.rename(store)
+
+
+@pytest.mark.parametrize(
+    ("work", "patience", "time_limit"), [("async work", 600, 3), ("work_batch", 0, None)], indirect=["work"]
+)
+def test_a_store_that_is_down_uses_no_attempt(binary, tmp_path, work, patience, time_limit, file, monkeypatch, caplog):
+    def job(lease):
+        if lease.key == "claims/writes":
+            (lease.output_dir / "out").write_bytes(b"new")
+        if lease.key == "claims/plain":
+            stop.set()
+
+    monkeypatch.setattr(_workspace, "LEAST_PATIENCE", patience)
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
+        board.post("claims/reads", 1, attach=until_the_store_works(board, file("a")))
+        board.post_all([Item("claims/writes", 1), Item("claims/plain", 1)])
+        with broken(tmp_path / "n0/attachments"):
+            summary = work(job, node.urls[0], stop=(stop := threading.Event()), time_limit=time_limit)
+        assert summary == raftboard.WorkSummary(done=1, postponed=2)
+        assert caplog.text.count("postpones items with files") == 1
+        assert [row["attempts"] for row in board.claims(state="free")] == [0, 0]
+
+
+def test_outputs_wait_for_room_on_the_board(relay, configure):
+    def make_room(request):
+        if b"/uploads" in request:
+            relay.on_answer = lambda request: True
+            configure("max_board_attachment_bytes=1000")
+        return True
+
+    configure("max_board_attachment_bytes=10")
+    relay.board.post("claims/a", 1)
+    relay.on_answer = make_room
+    with relay.board.claim_batch("claims/*", 2) as leases:
+        (leases[0].output_dir / "out").write_bytes(os.urandom(100))
+        assert all(relay.board.finish_batch(leases, [1]))
+    assert names(rows(relay.board)["a"]) == ["out"]
+
+
+def test_a_full_disk_uses_no_attempt(board, work):
+    def job(lease):
+        stop.set()
+        raise OSError(errno.ENOSPC, "No space left on device", lease.output_dir)
+
+    board.post("claims/a", 1)
+    stop = threading.Event()
+    assert work(job, stop=stop).postponed == 1
+
+
+def test_a_cancel_ends_an_upload_and_nothing_is_attached(board, file):
+    def cancel(*_):
+        assert board.cancel("claims/a").changed and lease.wait_lost(60)
+
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.LeaseLost), board.claim("claims/a") as lease:
+        lease.complete(attach=[file("a", bytes(MIB))], progress=cancel)
+    assert [names(version) for version in board.history("claims/a")] == [[]]
+
+
+def test_completing_an_inherited_lease_attaches_the_output_directory(node, options, board, file, python_environment):
+    script = """import os, shutil, raftboard
+with raftboard.Board() as board, board.adopt() as lease:
+    shutil.copy(lease.input_dir / "a", os.environ["RAFTBOARD_OUT"] + "/copy")
+    lease.complete("itself")"""
+    board.post("claims/a", 1, attach=[file("a")])
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=1"
+    command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
+    subprocess.run(command, env=python_environment, check=True, timeout=120)
+    assert (rows(board)["a"].result, names(rows(board)["a"])) == ("itself", ["copy"])
