@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { accessTests } from "./access.ts";
+import { attachmentTests } from "./attachments.ts";
 import { attemptTests } from "./attempts.ts";
 import { blackboardTests } from "./blackboard.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
@@ -148,6 +149,7 @@ steeringTests();
 teamTests();
 accessTests();
 attemptTests();
+attachmentTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");

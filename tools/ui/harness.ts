@@ -40,7 +40,7 @@ export function start(node: Node) {
   const { name } = node;
   const line = `demo-node --node-name ${name} --data-dir ${name} --bootstrap-expect 3 --join ${nodes.map((n) => n.grpc)}
     --grpc-addr ${node.grpc} --raft-addr ${node.raft} --http-addr ${node.http} --admin-addr 127.0.0.1:0
-    --tls-cert ${name}.crt --tls-key ${name}.key --tls-ca ca.crt`;
+    --tls-cert ${name}.crt --tls-key ${name}.key --tls-ca ca.crt --attachments store`;
   node.process = spawn(binary, line.split(/\s+/), { stdio: ["pipe", "ignore", openSync(`${name}.log`, "a")] });
 }
 

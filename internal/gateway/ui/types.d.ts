@@ -155,6 +155,7 @@ type Claim = {
   time_limit_ms?: number;
   running?: AttemptRow;
   landing?: Landing;
+  has_attachments?: boolean;
 };
 type Landing = {
   stage: string;
@@ -183,7 +184,17 @@ type Match = {
 };
 type Matches = { matches: Match[]; total: number; next?: string };
 type Mark = { invalidated?: { by: string; reason?: string }; rests_on_invalidated?: string[]; rests_on_unknown?: boolean };
-type Version = Mark & { key: string; version: number; value?: unknown; author: string; time: string; deleted?: boolean; cites?: string[] };
+type Attachment = { name: string; size: number; sha256: string; ticket?: string };
+type Version = Mark & {
+  key: string;
+  version: number;
+  value?: unknown;
+  author: string;
+  time: string;
+  deleted?: boolean;
+  cites?: string[];
+  attachments?: Attachment[];
+};
 type Entry = Version & { bytes: number; summary?: string; source?: string; for_claim?: { key: string } };
 type Namespace = { pattern: string; mode: string };
 type KeyRow = { key: string; version: number; rev: number; count?: number };
@@ -297,6 +308,7 @@ type ClusterNode = {
   uptime_ms: number;
   note?: string;
   round_trips?: { node_id: string; reachable: boolean; ms?: number }[];
+  attachments?: { location: string; configured: boolean; problem?: string; detail?: string; files: number; bytes: number };
   backups?: { every_ms: number; keep: number; directory: string; newest?: { age_ms: number }; failure?: string };
 };
 type Cluster = {

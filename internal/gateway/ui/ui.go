@@ -16,9 +16,9 @@ import (
 var files embed.FS
 
 // policy allows only the node's own files and API. Trusted types make the browser refuse to parse any
-// string as HTML, so even a mistake in the page cannot turn an agent's text into markup.
+// string as HTML, so even a mistake in the page cannot turn an agent's text into markup. A form saves an attachment.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 // mediaTypes is a constant: package mime would take these from the host, which may have them wrong.
 var mediaTypes = map[string]string{".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}

@@ -1,11 +1,11 @@
-// Calls to the node. The token stays in this tab's storage and travels only in a header.
+// Calls to the node. The token stays in this tab's storage and travels only in a header or a body, never in a URL.
 
 const READ_TIMEOUT_MS = 8000; // without a byte; longer than a node waits for a majority
 const STREAM_SILENCE_MS = 45000;
 
 /** A refusal by the node. The status is 0 if the node did not answer. */
 export class Problem extends Error {
-  /** @param {number} status @param {{detail?: string, title?: string, hint?: string, code?: string, oldest_rev?: number}} body */
+  /** @param {number} status @param {{detail?: string, title?: string, hint?: string, code?: string, field?: string, oldest_rev?: number}} body */
   constructor(status, body) {
     super(body.detail || body.title);
     this.status = status;
@@ -48,9 +48,13 @@ export function parse(text) {
   return JSON.parse(text, keepDigits);
 }
 
-/** @param {string} url @param {RequestInit} init */
+/** Without Raftboard-Attachments, items with files would count as assigned to others. @param {string} url @param {RequestInit} init */
 const send = (url, init) =>
-  fetch(url, { ...init, cache: "no-store", headers: { ...(token() ? { Authorization: `Bearer ${token()}` } : {}), ...init.headers } });
+  fetch(url, {
+    ...init,
+    cache: "no-store",
+    headers: { "Raftboard-Attachments": "true", ...(token() ? { Authorization: `Bearer ${token()}` } : {}), ...init.headers },
+  });
 
 let proxied = false;
 
@@ -68,8 +72,8 @@ async function textOf(response, moved) {
   }
 }
 
-/** @param {string} url @param {RequestInit} init */
-async function call(url, init, moved = () => {}) {
+/** @param {string} url @param {RequestInit} init @param {(response: Response) => Promise<unknown>} [read] Takes an answer that is not JSON. */
+async function call(url, init, moved = () => {}, read = undefined) {
   let detail = "the node did not answer";
   try {
     const response = await send(url, init);
@@ -80,6 +84,7 @@ async function call(url, init, moved = () => {}) {
       }
       detail += `, and a proxy answered ${response.status}`;
     }
+    if (response.ok && read) return await read(response);
     const body = parse(await textOf(response, moved)); // fails on a proxy's error page
     if (!response.ok) throw new Problem(response.status, body);
     return body;
@@ -111,6 +116,63 @@ export const post = ({ board, counts }, path, body) =>
     body: JSON.stringify(body),
     headers: { "Content-Type": "application/json", ...(counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {}) },
   });
+
+/**
+ * @param {Session} session @param {Params} params @param {ArrayBuffer} body @param {AbortSignal} signal
+ * @returns {Promise<{stored: number, resume: string, attachment?: Attachment}>}
+ */
+export const sendPiece = ({ board }, params, body, signal) =>
+  call(urlOf(board, "uploads") + queryString(params), {
+    method: "POST",
+    body,
+    signal,
+    headers: { "Content-Type": "application/octet-stream" },
+  });
+
+/** @param {Session} session @param {string} ref @param {string} name */
+const fileURL = ({ board }, ref, name) => urlOf(board, "download") + queryString({ ref, name });
+
+/**
+ * Reads the start of an attachment. An answer that meets a damage breaks off, and the request for the rest names it.
+ * @param {Session} session @param {string} ref @param {string} name @param {number} length
+ */
+export async function readStart(session, ref, name, length) {
+  /** @type {BlobPart[]} */
+  const parts = [];
+  let got = 0;
+  /** @param {Response} response */
+  const read = async ({ status, body }) => {
+    const chunks = body?.getReader();
+    if (status !== 206) [parts.length, got] = [0, 0]; // a proxy has dropped the range
+    for (const start = got; got < length; ) {
+      const chunk = await chunks?.read().catch(() => undefined);
+      if (!chunk?.value) {
+        if (status === 206 && got > start) return;
+        throw new Problem(0, {
+          detail: `the transfer of ${name} broke off`,
+          hint: "try again, or run raftboard attachments check --verify",
+        });
+      }
+      parts.push(chunk.value);
+      got += chunk.value.length;
+    }
+    if (status !== 206) await chunks?.cancel();
+  };
+  while (got < length) await call(fileURL(session, ref, name), { headers: { Range: `bytes=${got}-${length - 1}` } }, undefined, read);
+  return new Blob(parts).slice(0, length);
+}
+
+/** Only with a form does the browser itself stream a file to disk and send a token. @param {Session} session @param {string} ref @param {Attachment} file */
+export async function saveFile(session, ref, { name }) {
+  const action = fileURL(session, ref, name);
+  // A refusal of the form would replace the page.
+  await call(action, { headers: { Range: "bytes=0-0" } }, undefined, async ({ body }) => body?.cancel());
+  const form = Object.assign(document.createElement("form"), { method: "post", action });
+  form.append(Object.assign(document.createElement("input"), { type: "hidden", name: "access_token", value: token() ?? "" }));
+  document.body.append(form);
+  form.submit();
+  form.remove();
+}
 
 /** @param {Session} session @param {string} path */
 export const remove = ({ board }, path) => call(urlOf(board, path), { method: "DELETE" });

@@ -93,7 +93,8 @@ function details(match) {
 }
 
 /** A key may be a hash, so its input stands below it. @param {Match} match */
-export const keyAndInput = (match) => html`${refLink(match.key)}<span class="clamp">${previewOf(match.input ?? match.value)}</span>`;
+export const keyAndInput = (match) =>
+  html`${refLink(match.key)}${match.claim?.has_attachments && html` <small>with files</small>`}<span class="clamp">${previewOf(match.input ?? match.value)}</span>`;
 
 /** @type {Column<Match>[]} */
 export const ITEM_COLUMNS = [

@@ -10,14 +10,14 @@ export const useSession = () => useContext(SessionContext);
 /** Whether the cluster can cancel, edit and assign items, keep queue rules, lock paths and send messages. @param {Session} session */
 export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
 
-/** Whether the cluster keeps logs, and delivers messages to items. @param {Session} session */
+/** Whether the cluster keeps logs and attachments, and delivers messages to items. @param {Session} session */
 export const knowsAttempts = ({ cluster }) => !cluster || cluster.level >= 4;
 
 /** Only a node's certificate signs in without a stored credential, and it has a reserved name. @param {Session} session */
 export const isAuthenticated = ({ me }) => Boolean(me?.credential) || me?.principal === "operator";
 
 /** @param {number} ms */
-const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Counts an event of the window, and renders again on each. @param {string} type */
 export function useWindowEvent(type) {

@@ -4,6 +4,7 @@ import { Action } from "../dialog.js";
 import { canSteer } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
+import { filePicker } from "./attach.js";
 import { changesIn, itemFields, typed, valueIn } from "./fields.js";
 import { WRITERS } from "./roles.js";
 
@@ -11,15 +12,17 @@ import { WRITERS } from "./roles.js";
 function question(session) {
   const initial = { priority: "5" };
   const queue = session.params.pattern ?? session.scope ?? session.counts?.queues[0]?.pattern ?? "";
+  const files = filePicker(session, "Files");
   return {
     title: `Post an item to the board ${session.board}`,
     verb: "Post",
     correctable: true,
     body: html`<label>Key<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
-      ${itemFields(initial, { steering: canSteer(session) })}`,
+      ${itemFields(initial, { steering: canSteer(session) })}${files.field}`,
     run: async (form) => {
       const key = typed(form, "key");
-      await post(session, "items", { ...changesIn(form, initial), key, value: valueIn(form) });
+      const item = { ...changesIn(form, initial), key, value: valueIn(form) };
+      await post(session, "items", { ...item, attachments: await files.attachments(form) });
       return `Posted ${key}.`;
     },
   };

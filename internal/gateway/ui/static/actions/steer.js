@@ -2,6 +2,7 @@
 import { post, reader } from "../api.js";
 import { number, plural } from "../format.js";
 import { html } from "../widgets.js";
+import { filePicker } from "./attach.js";
 import { changesIn, checkbox, initialValue, itemFields, mistake, textField, typed } from "./fields.js";
 import { nameOf, selectionOf, targetFacts } from "./target.js";
 
@@ -12,7 +13,7 @@ import { nameOf, selectionOf, targetFacts } from "./target.js";
  * @property {string} past
  * @property {object} [trial] The fields of the dry run that counts the items.
  * @property {(counts: Steered) => unknown} body
- * @property {(form: FormData) => object} fields
+ * @property {(form: FormData) => object | Promise<object>} fields
  */
 
 /** Says which of the selected items stay as they are. @param {Steering} steering @param {Steered} counts */
@@ -65,7 +66,7 @@ async function ask(steering, target, session) {
     body: html`${targetFacts(target, session)}${steering.body(shown)}
       ${notice("These will be left alone:", leftAlone(steering, shown))}${notice("Nothing was changed.", news)}`,
     run: async (form) => {
-      const fields = steering.fields(form);
+      const fields = await steering.fields(form);
       // Workers take items all the time, so fewer than were shown are fine. More need a second confirmation,
       // but no third, or nobody could act on a list that keeps growing.
       const now = target.filter && !news.length ? await count() : shown;
@@ -138,10 +139,10 @@ async function currentInput(key, get) {
   const edited = ref === matches[0].claim?.previous?.[0]?.input_ref;
   /** @type {{versions: Version[]}} */
   const { versions } = await get(`history/${key}`, { limit: 1, ...(!edited && { before_version: Number(ref.split("@")[1]) + 1 }) });
-  return initialValue(versions[0].value);
+  return { ...initialValue(versions[0].value), attachments: versions[0].attachments };
 }
 
-/** @param {Match} match @param {Session} session @returns {Promise<import("./fields.js").Initial>} */
+/** @param {Match} match @param {Session} session @returns {Promise<import("./fields.js").Initial & {attachments?: Attachment[]}>} */
 const currentFields = async ({ key, claim }, session) => ({
   ...(await currentInput(key, reader(session.board))),
   priority: String(claim?.priority ?? 5),
@@ -157,14 +158,15 @@ const CLEARABLE = /** @type {const} */ ([
   ["after", "after", []],
 ]);
 
-/** @param {FormData} form @param {import("./fields.js").Initial} initial */
-function editIn(form, initial) {
+/** @param {FormData} form @param {import("./fields.js").Initial} initial @param {ReturnType<typeof filePicker>} files */
+async function editIn(form, initial, files) {
   /** @type {Record<string, unknown>} */
   const changes = changesIn(form, initial);
   for (const [name, label, nothing] of CLEARABLE.filter(([name]) => form.has(`clear-${name}`))) {
     if (changes[name]) throw mistake(`you cannot both set and remove ${label}`, "empty the field, or untick the box");
     changes[name] = nothing;
   }
+  changes.attachments = await files.attachments(form);
   if (Object.values(changes).every((change) => change === undefined))
     throw mistake("you have not changed a field", "change one, or close this dialog");
   return { ...changes, reason: typed(form, "reason") };
@@ -173,16 +175,17 @@ function editIn(form, initial) {
 /** @param {Target} target @param {Session} session */
 export async function editQuestion(target, session) {
   const initial = target.match ? await currentFields(target.match, session) : {};
+  const files = filePicker(session, target.match ? "Add files" : "Files, in place of those that the items have", initial.attachments);
   return ask(
     {
       route: "edit",
       verb: "Edit",
       past: "Edited",
       trial: { priority: 5 }, // an edit must name a field
-      body: () => html`${itemFields(initial, { blank: target.filter && "unchanged", steering: true })}
+      body: () => html`${itemFields(initial, { blank: target.filter && "unchanged", steering: true })}${files.field}
         ${target.filter && html`<fieldset><legend>Remove</legend>${CLEARABLE.map(([name, label]) => checkbox(label, `clear-${name}`))}</fieldset>`}
         ${textField("Reason", "reason")}`,
-      fields: (form) => editIn(form, initial),
+      fields: (form) => editIn(form, initial, files),
     },
     target.match ? { match: { ...target.match, input: undefined } } : target,
     session,

@@ -1,6 +1,7 @@
 // One record in full, with what it cites and what cites it.
 import { mistake } from "../actions/fields.js";
 import { invalidateAction } from "../actions/invalidate.js";
+import { fileList } from "../attachments.js";
 import { number, shortRef, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { href, hrefOfRef } from "../route.js";
@@ -86,7 +87,7 @@ export function RecordCard({ name, spaces, invalidations }) {
       <small>${record.author} · ${age(record.time)}${record.source && html` · from <bdi>${visible(record.source)}</bdi>`}</small>
       ${warnings(record)}${record.note && html`<p class="notice warn">${record.note}</p>`}
       ${record.summary && html`<b>${visible(record.summary)}</b>`}
-      ${valueBlock(record.value)}
+      ${valueBlock(record.value)}${fileList(record.ref, record.attachments)}
       <div class="toolbar"><a href=${record.home[1]}>${record.home[0]}</a>${invalidateAction(record, session)}</div>
     </article>
     ${session.scope ? ownCitations(record) : h(Citations, { name: record.ref })}`;

@@ -1,4 +1,5 @@
 // The keys of the append namespaces, and the findings of one of them.
+import { fileList } from "../attachments.js";
 import { number, plural, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { href } from "../route.js";
@@ -18,7 +19,7 @@ function finding(e) {
     <header>${recordLink(`${e.key}@${e.version}`, `@${e.version}`, { topic: e.key })}
       <small>${e.author} · ${age(e.time)}${e.cites && ` · cites ${e.cites.length}`}</small>${markBadge(e)}</header>
     ${e.summary && html`<b class="clamp"><bdi>${visible(e.summary)}</bdi></b>`}
-    <p class="clamp tall">${excerpt(e)}</p>
+    <p class="clamp tall">${excerpt(e)}</p>${fileList(`${e.key}@${e.version}`, e.attachments)}
   </article>`;
 }
 

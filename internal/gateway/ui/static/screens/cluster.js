@@ -42,6 +42,25 @@ const roundTrips = (from, nodes) =>
     return html`<span class="below"><small>to ${to.name}</small> ${reachable ? time : html`<span class="badge bad">no answer</span>`}</span>`;
   });
 
+/** Nodes that were given no store share none, and that is no fault while they have no files. @param {ClusterNode[]} nodes */
+function storeCard(nodes) {
+  const stores = nodes.flatMap(({ id, name, attachments }) => (attachments ? [{ id, name, ...attachments }] : []));
+  if (!stores.length) return undefined;
+  const unused = stores.every((store) => !store.configured && !store.files);
+  return card(
+    "Attachment store",
+    table(stores, (store) => store.id, [
+      ["State", (store) => badge(unused ? "unused" : (store.problem ?? "healthy")), "status"],
+      [
+        "Store",
+        (store) => html`<b>${store.name}</b> <span class="key">${visible(store.location)}</span><p>${visible(store.detail)}</p>`,
+        "name",
+      ],
+    ]),
+    html`<small>${plural(stores[0].files, "file")} · ${bytes(stores[0].bytes)}</small>`,
+  );
+}
+
 export function ClusterScreen() {
   const { cluster } = useSession();
   if (!cluster) return null;
@@ -79,6 +98,7 @@ export function ClusterScreen() {
         ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
       ]),
     )}
+    ${storeCard(nodes)}
     ${
       nodes.length > 1 &&
       card(

@@ -1,5 +1,6 @@
 import { itemActions } from "../actions/buttons.js";
 import { itemMessageAction } from "../actions/messages.js";
+import { FilesOf, fileList } from "../attachments.js";
 import { place, silence } from "../attempts.js";
 import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claims.js";
 import { Dependencies } from "../dependencies.js";
@@ -136,13 +137,15 @@ const elsewhere = (role, shown, preview) =>
   preview &&
   !shown.some((v) => refOf(v) === preview.ref) &&
   html`<article><header><b>${role}</b><a class="key" href=${preview.ref && href("board", { ref: preview.ref })}>${preview.ref}</a></header>
-    <span class="clamp tall">${previewOf(preview)}</span></article>`;
+    <span class="clamp tall">${previewOf(preview)}</span>
+    ${preview.ref && !preview.gone && !preview.withheld && h(FilesOf, { version: preview.ref })}</article>`;
 
 /** @param {Version} v @param {string} [role] */
 const version = (v, role) => html`<article key=${v.version}>
   <header><b>${role ?? `Version ${v.version}`}</b><small>${role && `@${v.version} · `}${v.author} · ${age(v.time)}</small>
     ${!v.deleted && html`<small><a href=${href("board", { ref: `${v.key}@${v.version}` })}>Trace</a></small>`}</header>
-  ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : valueBlock(v.value)}${v.cites && facts({ Cites: refLinks(v.cites) })}
+  ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : valueBlock(v.value)}${fileList(refOf(v), v.attachments)}
+  ${v.cites && facts({ Cites: refLinks(v.cites) })}
 </article>`;
 
 /** @param {import("../feed.js").Tail} tail @param {string} key */

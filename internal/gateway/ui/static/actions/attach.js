@@ -1,0 +1,97 @@
+// The files of an item in a form, and their upload in pieces that proxies take and that can be repeated.
+import { asProblem, sendPiece } from "../api.js";
+import { bytes, number, visiblePath } from "../format.js";
+import { knowsAttempts, sleep } from "../live.js";
+import { useLayoutEffect, useState } from "../third_party/hooks.js";
+import { h } from "../third_party/preact.js";
+import { html } from "../widgets.js";
+import { checkbox, mistake } from "./fields.js";
+
+const MAX_FILES = 1000;
+const LEAST_PIECE = 64 << 10;
+const LARGEST_PIECE = 4 << 20;
+const PIECE_MS = 2000;
+const PIECE_TIMEOUT_MS = 60000;
+const TRIES = 20;
+const STARTS = 3;
+
+/** @param {Session} session @param {File} file @param {AbortSignal} closed @param {(stored: number) => void} moved */
+async function upload(session, file, closed, moved) {
+  let [stored, resume, failures, starts] = [0, "", 0, 1];
+  let length = file.size > LEAST_PIECE ? 0 : LEAST_PIECE; // an empty piece only checks the limits
+  for (;;) {
+    if (closed.aborted) throw mistake("the dialog was closed during the upload", "leave it open until the upload ends");
+    moved(stored);
+    const piece = await file
+      .slice(stored, stored + length)
+      .arrayBuffer()
+      .catch(() => {
+        throw mistake(`${file.name} has changed or cannot be read`, "choose it again");
+      });
+    const began = performance.now();
+    try {
+      const signal = AbortSignal.any([closed, AbortSignal.timeout(PIECE_TIMEOUT_MS)]);
+      const answer = await sendPiece(session, { name: file.name, size: file.size, resume }, piece, signal);
+      if (answer.attachment) return answer.attachment;
+      [stored, resume, failures] = [answer.stored, answer.resume, 0];
+      const fitting = Math.floor(length * Math.min(4, PIECE_MS / (performance.now() - began)));
+      length = Math.max(LEAST_PIECE, Math.min(LARGEST_PIECE, fitting));
+    } catch (error) {
+      const { status, body } = asProblem(error);
+      if (body.field === "resume" && starts++ < STARTS) [stored, resume] = [0, ""];
+      else if ((status === 0 || status === 429 || body.code === "unavailable") && ++failures < TRIES) await sleep(100 * failures);
+      else throw error;
+      length = Math.min(length, LEAST_PIECE);
+    }
+  }
+}
+
+/**
+ * A field for files. `attachments` uploads the chosen ones and returns the whole list, or nothing if that stays as it is.
+ * @param {Session} session @param {string} label @param {Attachment[]} [current]
+ */
+export function filePicker(session, label, current = []) {
+  const closed = new AbortController();
+  /** A refused form is sent again without another upload. @type {Map<File, Attachment>} */
+  const uploaded = new Map();
+  /** @type {(progress: unknown) => void} */
+  let show = () => {};
+
+  function Field() {
+    const [progress, setProgress] = useState(/** @type {unknown} */ (null));
+    show = setProgress;
+    useLayoutEffect(() => () => closed.abort(), []);
+    return html`
+      ${current.length > 0 && html`<fieldset class="kept"><legend>Keep these files</legend>${current.map((file, i) => checkbox(visiblePath(file.name), `keep-${i}`, true))}</fieldset>`}
+      <label>${label}<input type="file" name="files" multiple /></label>${progress}`;
+  }
+
+  /** @param {FormData} form */
+  async function attachments(form) {
+    const chosen = /** @type {File[]} */ (form.getAll("files")).filter((file) => file.name);
+    const kept = current.filter(({ name }, i) => form.has(`keep-${i}`) && !chosen.some((file) => file.name === name));
+    if (!chosen.length && kept.length === current.length) return undefined;
+    if (chosen.length + kept.length > MAX_FILES)
+      throw mistake(`there are more than ${number(MAX_FILES)} files`, "put them into an archive");
+    // The largest goes first, since a limit would refuse that one.
+    const missing = chosen.filter((file) => !uploaded.has(file)).sort((a, b) => b.size - a.size);
+    const total = missing.reduce((sum, file) => sum + file.size, 0);
+    let done = 0;
+    try {
+      for (const file of missing) {
+        /** @param {number} stored */
+        const moved = (stored) =>
+          show(
+            html`<label>Uploading ${visiblePath(file.name)}: ${bytes(done + stored)} of ${bytes(total)}<progress max=${total} value=${done + stored} /></label>`,
+          );
+        uploaded.set(file, await upload(session, file, closed.signal, moved));
+        done += file.size;
+      }
+    } finally {
+      show(null);
+    }
+    return [...kept, ...chosen.map((file) => uploaded.get(file))];
+  }
+
+  return { field: knowsAttempts(session) && h(Field, {}), attachments };
+}
