@@ -64,7 +64,7 @@ export function attachmentTests() {
 
     const [counts] = await Promise.all([page.waitForResponse(/\/counts/), go(page, "attached/cluster")]);
     assert.equal(await counts.request().headerValue("Raftboard-Attachments"), "true");
-    await see(page.locator(".card", { hasText: "Attachment store" }), "healthy");
+    await see(page.locator(".card", { hasText: "Attachment store" }), "usable");
     await audit(page, "attachments-cluster");
   });
 
@@ -74,7 +74,8 @@ export function attachmentTests() {
     const { attachment } = await eventually(() => board.call("uploads?name=page", text));
     const attachments = numbered(`${"long".repeat(20)}/page`, 1000).map((name) => ({ ...attachment, name }));
     await board.post(["book"]);
-    await board.finish("book", "scout", "complete", { result: "pages", results_key: "findings/book", attachments });
+    await board.finish("book", "scout", "complete", { result: "pages", results_key: "results/scout/book", attachments });
+    await board.call("append/findings/book?envelope=true", { value: "pages", attachments });
     for (const part of globSync("store/*/parts/*/*")) if (readFileSync(part, "utf8") === text) rmSync(part);
     const page = await open(t, "many-files/item?key=claims/book", operator, PHONE);
     await button(page, "Show more files").click();

@@ -121,10 +121,14 @@ def test_a_download_stays_in_its_directory_and_leaves_no_wrong_file(board, file,
     (got := tmp_path / "got").mkdir()
     (got / "a").symlink_to(outside := file("outside/kept", b"kept"))
     (got / "sub").symlink_to(outside.parent)
+    with pytest.raises(FileExistsError):
+        board.download("draft", got)
+    (got / "a").unlink()
     with pytest.raises(ValueError, match="is a link"):
         board.download("draft", got)
     assert (tree(outside.parent), (got / "a").read_bytes()) == ({"kept": b"kept"}, b"text")
     first = board.get("draft").attachments[0]
+    assert board.download([first], got) == [got / "a"]
     with pytest.raises(ValueError, match="cannot name a file"):
         board.download([replace(first, name="../a")], got)
     with pytest.raises(raftboard.Error, match="another SHA-256"):
@@ -216,6 +220,20 @@ def test_a_job_gets_its_files_and_those_of_its_prerequisites(board, work, file, 
     assert board.download("claims/b", tmp_path)[0].read_bytes() == b"AB"
 
 
+def test_a_job_is_told_of_files_outside_its_scope(binary, tmp_path, file):
+    with Cluster(binary, tmp_path, size=1) as node:
+        wide, narrow = (node.token("w", "--role=orchestrator", *flags) for flags in ([], ["--keys=claims/b"]))
+        with raftboard.Board(node.urls, cacert=node.cacert, token=wide, timeout=60) as board:
+            own = until_the_store_works(board, file("own"))
+            board.post_all([Item("claims/a", 1), Item("claims/b", 1, needs=["claims/a"], attach=own)])
+            with board.claim("claims/a") as lease:
+                lease.complete(attach=[file("secret")])
+            with raftboard.Board(node.urls, cacert=node.cacert, token=narrow, timeout=60) as worker:
+                worker.work("claims/b", lambda lease: list(tree(lease.input_dir)), until_empty=True, max_attempts=1)
+            assert rows(board)["b"].result == ["own"]
+            assert "does not get the files of claims/a" in board.logs("claims/b").text
+
+
 def test_an_item_without_files_costs_no_directory_and_no_request(relay, jobs):
     relay.board.post("claims/a", 1)
     relay.board.work("claims/*", lambda lease: os.listdir(jobs), until_empty=True)
@@ -230,7 +248,7 @@ def test_a_damaged_input_or_an_unfit_output_fails_only_its_item(node, board, wor
         (lease.output_dir / "out").write_bytes(bytes(4 * MIB if lease.input == "large" else 1))
 
     board.post("claims/damaged", 1, attach=[file("scan.pdf", content := os.urandom(3 * MIB))])
-    parts = (node.folder / "n0/attachments").glob("*/parts/*/*")
+    parts = (node.folder / "attachments").glob("*/parts/*/*")
     (part,) = [part for part in parts if part.read_bytes().endswith(content[-32:])]
     part.write_bytes(part.read_bytes()[:-32] + bytes(32))
     configure(f"max_attachment_bytes={MIB}")
@@ -253,7 +271,7 @@ def broken(store):
 
 
 @pytest.mark.parametrize(
-    ("work", "patience", "time_limit"), [("async work", 600, 3), ("work_batch", 0, None)], indirect=["work"]
+    ("work", "patience", "time_limit"), [("async work", 600, 60), ("work_batch", 0, None)], indirect=["work"]
 )
 def test_a_store_that_is_down_uses_no_attempt(binary, tmp_path, work, patience, time_limit, file, monkeypatch, caplog):
     def job(lease):
@@ -263,10 +281,11 @@ def test_a_store_that_is_down_uses_no_attempt(binary, tmp_path, work, patience, 
             stop.set()
 
     monkeypatch.setattr(_workspace, "LEAST_PATIENCE", patience)
+    monkeypatch.setattr("raftboard._jobfiles.GIVE_BACK_TIME", 59.5)
     with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
         board.post("claims/reads", 1, attach=until_the_store_works(board, file("a")))
         board.post_all([Item("claims/writes", 1), Item("claims/plain", 1)])
-        with broken(tmp_path / "n0/attachments"):
+        with broken(tmp_path / "attachments"):
             summary = work(job, node.urls[0], stop=(stop := threading.Event()), time_limit=time_limit)
         assert summary == raftboard.WorkSummary(done=1, postponed=2)
         assert caplog.text.count("postpones items with files") == 1

@@ -25,7 +25,8 @@ class AttachmentCalls(Client):
     ) -> list[Path]:
         """Save the files of a key or "KEY@VERSION", or some `attachments` of an entry or result, as directory/NAME.
 
-        A file appears only when it is whole and has its SHA-256. One that is there already is not fetched again.
+        A file appears only when it is whole and has its SHA-256. One that is there already is not fetched again,
+        and anything else in its place raises FileExistsError.
         """
         transfer = Transfer(self._session, self._run, progress)
         if isinstance(files, str):

@@ -9,7 +9,7 @@ from pathlib import Path
 from ._causes import NoRoomOnDisk, holds_up_files
 from ._disk import NEEDS_DIR, Attach
 from ._engine import Runner, backoff, first, now
-from ._errors import Error, Forbidden, NotDone, RateLimited, Unavailable
+from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
 from ._records import Attachment, Object, attachments_in
 from ._session import Request, get
@@ -76,8 +76,8 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
         if not (after := page.get("next")):
             break
     if withheld:
-        message = f"your credential does not reach the files of {', '.join(withheld[:5])}"
-        raise Forbidden.make("forbidden", message, "use a token whose keys include the results of the prerequisites")
+        message = "%s does not get the files of %s: use a token whose keys include those results"
+        hold.journal.logger.warning(message, hold.name, ", ".join(withheld[:5]))
 
 
 async def store_outputs(hold: Hold, run: Runner, attach: Attach = (), progress: Progress | None = None) -> Object:

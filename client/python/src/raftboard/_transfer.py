@@ -121,13 +121,12 @@ class Transfer:
     async def download(self, files: Iterable[tuple[str, Attachment]], directory: Path) -> list[Path]:
         """Save each file under the name that stands beside it."""
         paths: list[Path] = []
-        alike: dict[str, Path] = {}  # Some file systems ignore the case of letters.
         for name, file in files:
             path = await self._run.compute(make_room, directory, name)
             if await self._run.compute(has_content, path, file):
                 self._progress(name, file.size, file.size)
-            elif name.casefold() in alike and path.exists() and path.samefile(alike[name.casefold()]):
-                raise ValueError(f"two different files would be saved as {name!r}: give each its own directory")
+            elif os.path.lexists(path):  # Another has chosen the name, and must not replace the caller's files.
+                raise FileExistsError(f"{str(path)!r} exists with other content: remove it, or use another directory")
             else:
                 unfinished = path.with_name(f".raftboard-{secrets.token_hex(8)}")
                 try:
@@ -137,7 +136,6 @@ class Transfer:
                 finally:
                     unfinished.unlink(missing_ok=True)
             paths.append(path)
-            alike[name.casefold()] = path
         return paths
 
     async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:

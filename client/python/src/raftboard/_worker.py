@@ -327,6 +327,9 @@ class BaseWorker(ABC, Generic[C]):
             if not lease._held.ended_elsewhere:
                 raise
         except Error as error:
+            if lease._held.workspace.sent and (error.code == "not_active" or error.json.get("field") == "not_shared"):
+                # No waiting gives this cluster a store, so the job would run again for ever.
+                return await self._fail(lease, Permanent(f"its files cannot be stored: {error}"))
             if (delay := postponement(error)) is not None:
                 lease._held.keep_cause(error)
                 return await self._postpone(lease, delay, error)

@@ -1,4 +1,5 @@
 // The objective and the plan.
+import { fileList } from "../attachments.js";
 import { useLive, useSession } from "../live.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
@@ -15,7 +16,7 @@ function Aim({ title, name, invalidations, footer }) {
   const entry = loaded.data?.versions.find((version) => !version.deleted);
   const body = () =>
     entry
-      ? html`<article><p class="clamp tall lines">${excerpt(entry)}</p></article>`
+      ? html`<article><p class="clamp tall lines">${excerpt(entry)}</p>${fileList(`${name}@${entry.version}`, entry.attachments)}</article>`
       : !footer && empty(html`None yet. An orchestrator writes it: <code>raftboard set ${name} --text '…' -b ${board}</code>`);
   return card(
     title,

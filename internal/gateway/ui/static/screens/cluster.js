@@ -50,12 +50,8 @@ function storeCard(nodes) {
   return card(
     "Attachment store",
     table(stores, (store) => store.id, [
-      ["State", (store) => badge(unused ? "unused" : (store.problem ?? "healthy")), "status"],
-      [
-        "Store",
-        (store) => html`<b>${store.name}</b> <span class="key">${visible(store.location)}</span><p>${visible(store.detail)}</p>`,
-        "name",
-      ],
+      ["State", (store) => badge(unused ? "unused" : (store.problem ?? "usable")), "status"],
+      ["Store", (store) => html`<b>${store.name}</b> <span class="key">${visible(store.location)}</span><p>${visible(store.detail)}</p>`],
     ]),
     html`<small>${plural(stores[0].files, "file")} · ${bytes(stores[0].bytes)}</small>`,
   );
