@@ -60,7 +60,7 @@ func TestALostFileIsNamedAndTheSameContentRepairsIt(t *testing.T) {
 			{"files", "damaged", flip}, {"files", "missing", nil},
 		} {
 			f.put("facts/a", data)
-			f.Eventually("the content is stored once", func() bool { return len(f.objects("parts")) == 1 && len(f.objects("files")) == 1 })
+			f.eventually("the content is stored once", func() bool { return len(f.objects("parts")) == 1 && len(f.objects("files")) == 1 })
 			f.want(0, "facts/a@1", data)
 			if name := f.objects(c.kind)[0]; c.change == nil {
 				noError(f.store.Remove(f.ctx, name))
@@ -84,15 +84,18 @@ func TestNodesThatDoNotShareAStoreRefuseFiles(t *testing.T) {
 		store := newStore(t)
 		f := start(t, store, store, "")
 		for _, next := range []string{newStore(t), store} {
-			f.Eventually("the status warns", func() bool { return f.warns("do not share a store") })
+			f.eventually("the status warns", func() bool { return f.warns("do not share a store") })
 			for node := range 3 {
 				f.wantRefusal(f.piece(node, 1, "", []byte("x")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "not_shared")
 			}
 			f.stores[2] = next
 			f.restart(2)
 		}
-		f.Eventually("the warning goes", func() bool { return !f.warns("store") })
-		f.Eventually("a file is taken", func() bool { return f.piece(0, 1, "", []byte("x")).Failure == nil })
+		f.eventually("the warning goes", func() bool { return !f.warns("store") })
+		f.eventually("a file is taken", func() bool { return f.piece(0, 1, "", []byte("x")).Failure == nil })
+		f.stores[2] = "" // now that there are files, the next step is still to name the store
+		f.restart(2)
+		f.wantRefusal(f.piece(2, 1, "", []byte("x")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "not_shared")
 	})
 }
 
@@ -105,11 +108,11 @@ func TestAnEmptyStoreIsNoLossOfFilesUntilAnOperatorSaysSo(t *testing.T) {
 		_, failure := f.get(0, "facts/a", 0, 0)
 		f.wantRefusal(failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "wrong_store")
 		f.wantRefusal(f.piece(0, 1, "", []byte("b")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "wrong_store")
-		f.Eventually("the status warns", func() bool { return f.warns("--accept-store") })
+		f.eventually("the status warns", func() bool { return f.warns("--accept-store") })
 		if problems := f.check(&wirepb.CheckAttachmentsRequest{AcceptStore: true}); problems != "facts/a@1 missing" {
 			t.Errorf("the check says %q", problems)
 		}
-		f.Eventually("the warning goes", func() bool { return !f.warns("store") })
+		f.eventually("the warning goes", func() bool { return !f.warns("store") })
 		f.put("facts/b", []byte("b"))
 	})
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"google.golang.org/grpc"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
@@ -55,7 +57,7 @@ func content(seed byte, size int) []byte {
 }
 
 type fixture struct {
-	*clustertest.Cluster
+	*clustertest.Servers
 	t      *testing.T
 	ctx    context.Context
 	stores []string // of each node, from its next start on
@@ -66,13 +68,26 @@ type fixture struct {
 func start(t *testing.T, stores ...string) *fixture {
 	t.Helper()
 	f := &fixture{t: t, ctx: clustertest.As(t.Context(), "ann"), stores: stores, store: must(blob.Open(stores[0]))}
-	f.Cluster = clustertest.Start(t, clustertest.Options{Nodes: len(stores), Configure: func(i int, c *transport.Config) { c.Attachments = f.stores[i] }})
+	f.Servers = must(clustertest.Open(clustertest.Options{Dir: t.TempDir(), Nodes: len(stores), Configure: func(i int, c *transport.Config) { c.Attachments = f.stores[i] }}))
+	t.Cleanup(func() {
+		if !strings.HasPrefix(stores[0], "s3:") { // Close lets minutes pass, which only virtual time needs
+			f.Close()
+		}
+		for i := range stores {
+			f.Kill(i)
+		}
+	})
+	noError(f.Found())
 	f.id = f.status().ClusterId
 	return f
 }
 
+func (f *fixture) conn(node int) *grpc.ClientConn { return must(f.TryConn("client", node)) }
+
+func (f *fixture) eventually(what string, holds func() bool) { noError(f.Await(what, holds)) }
+
 func (f *fixture) status() *wirepb.StatusResponse {
-	return must(wirepb.NewClusterClient(f.Conn("client", 0)).Status(f.ctx, &wirepb.StatusRequest{}))
+	return must(wirepb.NewClusterClient(f.conn(0)).Status(f.ctx, &wirepb.StatusRequest{}))
 }
 
 func (f *fixture) warns(text string) bool {
@@ -81,21 +96,21 @@ func (f *fixture) warns(text string) bool {
 
 func (f *fixture) restart(i int) {
 	noError(f.Stop(i))
-	f.Restart(i)
-	f.WaitReady()
+	noError(f.TryRestart(i))
+	f.eventually("all are ready", func() bool { return f.AllReady() })
 }
 
 func (f *fixture) apply(c *boardpb.Command) {
 	f.t.Helper()
-	if r := must(wirepb.NewBoardClient(f.Conn("client", f.Leader())).Apply(f.ctx, &wirepb.ApplyRequest{Command: c})).Result; r.Outcome != boardpb.Outcome_OUTCOME_OK {
+	if r := must(wirepb.NewBoardClient(f.conn(0)).Apply(f.ctx, &wirepb.ApplyRequest{Command: c})).Result; r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		f.t.Fatal(r)
 	}
 }
 
 // piece sends some of a file to one node, and returns the last response. As a client does, it repeats after unavailable.
 func (f *fixture) piece(node, size int, resume string, data []byte) (last *wirepb.UploadResponse) {
-	f.Eventually("the cluster is available", func() bool {
-		stream := must(wirepb.NewAttachmentsClient(f.Conn("client", node)).Upload(f.ctx))
+	f.eventually("the cluster is available", func() bool {
+		stream := must(wirepb.NewAttachmentsClient(f.conn(node)).Upload(f.ctx))
 		_ = stream.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{Board: "default", Name: "a.bin", Size: uint64(size), Resume: resume, Length: uint64(len(data))}})
 		for chunk := range slices.Chunk(data, 100_000) {
 			_ = stream.Send(&wirepb.UploadRequest{Data: chunk}) // the response says why it fails
@@ -132,7 +147,7 @@ func (f *fixture) put(key string, data []byte) {
 
 func (f *fixture) get(node int, key string, offset, length int) (data []byte, failure *boardpb.Result) {
 	request := &wirepb.DownloadRequest{Board: "default", Ref: key, Name: "a.bin", Offset: uint64(offset), Length: uint64(length)}
-	for _, m := range receive(must(wirepb.NewAttachmentsClient(f.Conn("client", node)).Download(f.ctx, request)).Recv) {
+	for _, m := range receive(must(wirepb.NewAttachmentsClient(f.conn(node)).Download(f.ctx, request)).Recv) {
 		data, failure = append(data, m.Data...), m.Failure
 	}
 	return data, failure
@@ -153,7 +168,7 @@ func (f *fixture) wantRefusal(r *boardpb.Result, code boardpb.Code, field string
 }
 
 func (f *fixture) check(request *wirepb.CheckAttachmentsRequest) (problems string) {
-	for _, m := range receive(must(wirepb.NewAttachmentsClient(f.Conn("client", 0)).Check(f.ctx, request)).Recv) {
+	for _, m := range receive(must(wirepb.NewAttachmentsClient(f.conn(0)).Check(f.ctx, request)).Recv) {
 		for _, p := range m.Problems {
 			problems += p.Ref + " " + p.Problem
 		}

@@ -106,14 +106,18 @@ func (c *cachedTest) result(ctx context.Context) error {
 func (s *Service) markerName() string         { return path.Join(s.clusterID(), "store") }
 func (s *Service) proofName(id string) string { return path.Join(s.clusterID(), "nodes", id) }
 
-// findMarker returns errWrongStore if the marker is missing although the cluster has stored files.
+// findMarker returns an error if the marker is missing although the cluster has stored files.
 func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool, _ error) {
 	if _, err := s.Store.Get(ctx, s.markerName()); !errors.Is(err, blob.ErrMissing) {
 		return err == nil, err
 	}
 	own := s.clusterID()
 	for f := range view.StoredFiles() {
-		if f.Owner == own {
+		switch {
+		case f.Owner != own:
+		case !s.Configured && len(memberIDs(view)) > 1:
+			return false, withoutStore(s.Member.Self.Name)
+		default:
 			return false, errWrongStore
 		}
 	}
@@ -134,14 +138,21 @@ func (s *Service) probe(ctx context.Context) error {
 	return err
 }
 
-func (s *Service) askAndCompare(ctx context.Context) error {
-	var ids []string
-	for _, n := range s.node().View().Cluster().Nodes {
+func withoutStore(nodeName string) error {
+	return fmt.Errorf("%w: node %s runs without --attachments", errNotShared, nodeName)
+}
+
+func memberIDs(view *state.View) (ids []string) {
+	for _, n := range view.Cluster().Nodes {
 		if !n.Removed {
 			ids = append(ids, n.Id)
 		}
 	}
-	return s.compare(ctx, s.AskStates(ctx, ids))
+	return ids
+}
+
+func (s *Service) askAndCompare(ctx context.Context) error {
+	return s.compare(ctx, s.AskStates(ctx, memberIDs(s.node().View())))
 }
 
 // compare returns nil if a majority of the voters has proved that it sees this store, and no node has shown another.
@@ -149,7 +160,7 @@ func (s *Service) compare(ctx context.Context, nodes []*wirepb.NodeState) error 
 	for _, n := range nodes {
 		store := n.Attachments
 		if store != nil && !store.Configured && len(nodes) > 1 {
-			return fmt.Errorf("%w: node %s runs without --attachments", errNotShared, n.Name)
+			return withoutStore(n.Name)
 		}
 		if n.Id == s.Member.Self.Id || store.GetProof() == "" {
 			continue
