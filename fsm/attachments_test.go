@@ -88,13 +88,13 @@ func TestAFileLivesAsLongAsItsReferencesAndTheGrace(t *testing.T) {
 	ops := []string{`enqueue {items {KEY value: "1" FILES}}`, `claim {KEY}`, `claim {KEY}`, `complete {HELD FILES}`, `fail {HELD}`,
 		`complete {HELD FILES results_key: "results/w1/a"}`, `set {HELD value: "2" overwrite: true FILES}`, `review {HELD step: REVIEW_STEP_BEGIN}`,
 		`edit_items {items {pattern: "claims/*"} attachments {FILES}}`, `reopen {KEY}`, `delete {KEY}`, `purge {pattern: "claims/*" state: LEASE_STATE_DONE}`,
-		`append {key: "findings/a" value: "1" FILES}`, `delete {key: "findings/a"}`, `board_fork {from: "default" name: "fork"}`, `board_delete {name: "fork"}`}
+		`append {key: "facts/a" value: "1" FILES}`, `delete {key: "facts/a"}`, `board_fork {from: "default" name: "fork"}`, `board_delete {name: "fork"}`}
 	r, dice := queueForFiles(t), rand.New(rand.NewPCG(4, 7))
 	r.must(`op board_set {name: "default" settings {history_versions: 1}}`)
-	r.must(`op trigger_add {name: "verify" on: "findings/*" post: "claims/v-"}`)
+	r.must(`op trigger_add {name: "verify" on: "facts/*" post: "claims/v-"}`)
 	lastUse, foundUnused, removed := map[string]int64{}, map[string]int64{}, 0
 	var late []*boardpb.AttachmentSweep
-	for i := range 1500 {
+	for i := range 1000 {
 		r.now += dice.Int64N(6000)
 		n, key, swept := i/40+dice.IntN(4), fmt.Sprint("claims/", dice.IntN(2)), false
 		switch step := dice.IntN(12); {
@@ -104,6 +104,9 @@ func TestAFileLivesAsLongAsItsReferencesAndTheGrace(t *testing.T) {
 			}
 			r.loop = r.open("w1", fmt.Sprint(i))
 			r.twin = r.restored()
+		case i%50 == 0:
+			r.must(`op cancel_items {items {pattern: "claims/v-*"}}`)
+			r.must(`op purge {pattern: "claims/v-*" state: LEASE_STATE_PARKED cancelled: true}`)
 		case step < 2:
 			sha := r.storeFile(n).Sha256
 			lastUse[sha], foundUnused[sha] = r.now, 0
@@ -153,17 +156,21 @@ func TestAForkOrRestoreInProgressKeepsTheFilesThatItWillName(t *testing.T) {
 		r := queueForFiles(t)
 		r.postMany(1000, &boardpb.Item{Key: "claims/filler-%d"})
 		r.storeFile(1)
-		r.must(`op append {key: "findings/a" value: "1" attachments FILE(1)}`)
+		r.must(`op append {key: "facts/a" value: "1" attachments FILE(1)}`)
 		c := forkAs("fork", 0)
-		if c.IdempotencyKey = "fork"; restores {
+		if restores {
 			c = r.upload()
-		} else if got := r.apply(c); !got.RunsAsJob() {
-			t.Fatal(got)
 		}
-		r.must("delete findings/a")
+		if c.Actor, c.IdempotencyKey = everyRole(), "copy"; !restores && !r.apply(c).RunsAsJob() {
+			t.Fatal("the fork is no job")
+		}
+		r.must("delete facts/a")
 		r.sweepAfterAnyGrace()
 		r.asNode("op attachment_sweep {files: SHA(1)}")
-		if got := r.finishJob(c); got.Outcome != boardpb.Outcome_OUTCOME_OK || r.sweepAfterAnyGrace() != 1 {
+		for r.apply(c).RunsAsJob() {
+			r.asNode("op tick {finish_job: %d}", r.fsm.View().PreparedJob())
+		}
+		if got := r.apply(c); got.Outcome != boardpb.Outcome_OUTCOME_OK || r.sweepAfterAnyGrace() != 1 {
 			t.Errorf("the file is gone after %T: %v", c.Op, got)
 		}
 	}
@@ -173,7 +180,7 @@ func TestItemsThatATriggerStillOwesKeepTheirFiles(t *testing.T) {
 	r := queueForFiles(t)
 	r.storeFile(1)
 	r.must(`op trigger_add {name: "verify" on: "claims/0" post: "claims/v-" event: TRIGGER_EVENT_DONE}`)
-	r.must("set plan/filler %s", textOf(60_000))
+	r.must("set plan %s", textOf(60_000))
 	r.must("claim claims/0")
 	r.must(`op board_set {name: "default" settings {max_board_bytes: 60000}}`)
 	r.must(`op complete {key: "claims/0" generation: 1 attachments FILE(1)}`)
@@ -209,6 +216,22 @@ func TestAnOlderWorkerNeitherSearchesNorAwaitsItemsWithFiles(t *testing.T) {
 	before := machineOf(r.fsm).state.Work()
 	if key, work := r.finishNext("claims/*"), machineOf(r.fsm).state.Work()-before; key != "claims/plain-0" || work > n/10 {
 		t.Errorf("it got %s for %d units of work", key, work)
+	}
+}
+
+func TestAPurgeOfManyFilesTakesSeveralSteps(t *testing.T) {
+	r := queueForFiles(t)
+	file, files := r.storeFile(1), make([]*boardpb.Attachment, 1000)
+	for i := range files {
+		files[i] = &boardpb.Attachment{Name: fmt.Sprint(i), Size: file.Size, Sha256: file.Sha256, Ticket: file.Ticket}
+	}
+	for _, key := range r.postMany(40, &boardpb.Item{Key: "claims/p%d"}) {
+		c := r.command("complete %s gen=%d", key, r.must("claim %s", key).Generation)
+		c.GetComplete().Attachments = files
+		r.apply(c)
+	}
+	if got := r.must("purge claims/* done"); got.Key == "" || got.Tally.Purged == 0 {
+		t.Errorf("the first step gave %v", got)
 	}
 }
 

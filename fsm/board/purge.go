@@ -143,6 +143,7 @@ func (p purger) remove(key string) {
 	if p.dryRun {
 		return
 	}
+	p.x.Budget().Spend(budget.Read * p.x.AttachmentCount(key))
 	ev := p.x.NewEvent()
 	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, reasonPurged
 	ev.PriorVersion = p.x.Key(key).NewestVersion()

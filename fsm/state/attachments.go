@@ -136,6 +136,16 @@ func (b *board) recountReferences() {
 // HasAttachments tells whether the board refers to any file, or this Txn has attached one.
 func (x *Txn) HasAttachments() bool { return x.b.references.byKey.Len() > 0 || x.attaches }
 
+// AttachmentCount is how many references the history of a key has.
+func (x *Txn) AttachmentCount(key string) (n int) {
+	if x.HasAttachments() && x.Key(key) != nil {
+		for _, p := range x.Key(key).versions {
+			n += len(p.attachments())
+		}
+	}
+	return n
+}
+
 // HasAttachments tells whether the board refers to any file.
 func (b *Board) HasAttachments() bool { return treesOf(b).references != nil }
 

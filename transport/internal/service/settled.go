@@ -32,14 +32,15 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 // SettledForBackup waits for a View that an older client can store, since its feature level cannot hold half of a
 // change. The board "" stands for all. No export of one board shows the tickets of an edit either.
 func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
-	if _, older := BackupLevel(ctx, view); !older && !view.Board(board).HoldsTickets() {
+	_, older := BackupLevel(ctx, view)
+	if !older && !view.Board(board).HoldsTickets() {
 		return view, nil
 	}
 	view, settled := awaitSettled(ctx, n, view, board, limits.UnavailableAfter)
-	if !settled && view.Board(board).HoldsTickets() {
+	if view.Board(board).HoldsTickets() {
 		return nil, refusal.NotDone("an edit of the files of many items is under way", "repeat it when the edit has ended")
 	}
-	if !settled {
+	if older && !settled {
 		return nil, refusal.NotDone("a change of many items is under way, which this client is too old to back up",
 			"repeat it when the change has ended, or use the new raftboard binary")
 	}
