@@ -57,6 +57,9 @@ func run(ctx context.Context, args []string) error {
 		if !cmd.HasSubCommands() {
 			text = strings.Replace(text, "unknown command", "unexpected argument", 1)
 		}
+		if cmd.Flags().Changed("attach") && len(cmd.Flags().Args()) > 1 { // as after --attach *.pdf
+			text += "; repeat --attach for each file, or attach their directory"
+		}
 		err = exitcode.Usagef(manual.UsageHint(cmd, args), "%s", text)
 	}
 	return cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, a.console.HideSplitString(args, err))

@@ -11,8 +11,10 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/text/unicode/norm"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -35,6 +37,7 @@ func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
 func Find(paths []string, before ...File) ([]File, error) {
 	files := slices.Clone(before)
 	for _, local := range paths {
+		local = asOnDisk(local)
 		found, err := Walk(local, filepath.Base(filepath.Clean(cli.FromRoot(local))))
 		if err != nil {
 			return nil, err
@@ -52,6 +55,17 @@ func Find(paths []string, before ...File) ([]File, error) {
 		return nil, refuse("rename the file, or attach a directory or an archive that holds the files", "%v", err)
 	}
 	return files, nil
+}
+
+// asOnDisk forgives what nobody can see in a list of paths: white space around one, and how its accents are encoded.
+func asOnDisk(local string) string {
+	trimmed := strings.TrimSpace(local)
+	for _, spelling := range []string{local, trimmed, norm.NFC.String(trimmed), norm.NFD.String(trimmed)} {
+		if _, err := os.Lstat(spelling); !errors.Is(err, fs.ErrNotExist) {
+			return spelling
+		}
+	}
+	return local
 }
 
 func (f File) repeats(other File) bool {
