@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -38,7 +39,7 @@ func checkResultSize(result []byte) error {
 // resultTooLarge turns the refusal of a result's size into the reason for which its item is parked.
 func resultTooLarge(lease *Lease, refused *Error) error {
 	res := refused.Result
-	if res.Field == "attachments" { // its own hint names the setting
+	if strings.Contains(res.Field, "attachment") { // its own hint names the setting
 		return Permanent(fmt.Errorf("the board refused the files of the result: %w", refused))
 	}
 	return Permanent(fmt.Errorf("the board refused the result: %w", &Error{Result: &boardpb.Result{Code: res.Code, Key: res.Key,

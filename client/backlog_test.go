@@ -131,3 +131,17 @@ func TestTheIDOfAListIsTheHashOfItsKeysAndValuesInTheOrderOfPosting(t *testing.T
 		t.Errorf("got %s, %v", id, err)
 	}
 }
+
+func TestAListWithOtherFilesIsAnotherBacklog(t *testing.T) {
+	id := func(sum, ticket string) string {
+		list, err := backlogOf([]*boardpb.Item{{Key: "jobs/a", Attachments: []*boardpb.Attachment{{Name: "a", Sha256: sum, Ticket: ticket}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		id, _ := list.id()
+		return id
+	}
+	if id("1", "old") == id("2", "old") || id("1", "old") != id("1", "new") {
+		t.Error("the id must follow the content of the files, and not their tickets")
+	}
+}

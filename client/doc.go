@@ -32,6 +32,7 @@
 //   - To claim a key yourself, use [Board.OpenLoop] and [Loop.Claim]. End the lease with [Lease.Complete],
 //     [Lease.Fail], [Lease.Postpone] or [Lease.GiveBack].
 //   - To work on several items in one call, as in batch inference, use [Board.WorkBatch].
+//   - To attach files to items, results and findings, start at [Board.Upload].
 //   - To steer posted work, use [Board.Cancel], [Board.Retry] and [Board.Edit]. To pause or limit a queue,
 //     use [Board.SetQueue].
 //   - To let a model use the board, offer it [Board.Tools] and run its calls with [Loop.UseTool].

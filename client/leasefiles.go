@@ -70,7 +70,8 @@ const leastPatience = 10 * time.Second
 
 // UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store or the cluster is down, or
 // the board has no room, it tries again for as long as the attempt had run, and at least 10 s. Its error then postpones the item,
-// as that of [Lease.Download] does. The error for files that are too large is Permanent.
+// as that of [Lease.Download] does. It is Permanent if the files are too large, or if the cluster is not set up for
+// files, because the job would then run again and again in vain.
 func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
 	files, err := listFiles(dir)
 	if err == nil && len(files) > 0 {
@@ -78,7 +79,7 @@ func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 			return l.loop.b.uploadListed(ctx, dir, files, opts)
 		})
 	}
-	if errors.Is(err, ErrTooLarge) {
+	if errors.Is(err, ErrTooLarge) || needsSetup(err) {
 		return nil, Permanent(err)
 	} else if err != nil {
 		return nil, err

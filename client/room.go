@@ -11,11 +11,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// What the board counts beside the texts of a version, a lease and a need.
+// What the board counts beside the texts of a version, a lease, a need and a file.
 const (
-	versionOverhead = 128
-	leaseOverhead   = 256
-	needOverhead    = 64
+	versionOverhead    = 128
+	leaseOverhead      = 256
+	needOverhead       = 64
+	attachmentOverhead = 256
 )
 
 // Fit compares a list of items with the room that is left for it. If the list is far from any limit,
@@ -57,7 +58,7 @@ func itemBytes(item *boardpb.Item) uint64 {
 		n += needOverhead + len(need)
 	}
 	for _, file := range item.Attachments {
-		n += len(file.GetName()) + len(file.GetSha256())
+		n += attachmentOverhead + len(file.GetName())
 	}
 	return uint64(n)
 }

@@ -125,7 +125,9 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 			if len(asked) == 0 {
 				c.routes.refresh(ep) // a new client knows only the nodes of its Config
 			}
-			unable = err
+			if unable == nil || needsSetup(unable) { // a node that has lost its mount explains why the others miss it
+				unable = err
+			}
 			asked[ep]++
 		case errors.Is(err, ErrUnavailable), errors.Is(err, ErrReadTimeout), errors.Is(err, ErrSlowReader), c.tokens().replaced(token, err):
 			kind := failedSoon
@@ -144,6 +146,11 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 			return err
 		}
 	}
+}
+
+// needsSetup tells that the cluster has not been set up for files, so that waiting does not help.
+func needsSetup(err error) bool {
+	return errors.Is(err, ErrNotActive) || errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "not_shared"
 }
 
 // notYetAsked is Client.connected for a node that has not refused a transfer, or nil if there is none. A proxy

@@ -104,7 +104,11 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		return received > before || received == u.size, nil
 	})
 	g.end(nil)
-	if unread := sent(); unread != nil || u.stored != nil {
+	unread := sent()
+	if flow != nil {
+		flow.Close()
+	}
+	if unread != nil || u.stored != nil {
 		return unread
 	}
 	if errors.Is(err, ErrNotFound) && resultOf(err).Field == "resume" {
@@ -116,7 +120,6 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 
 // send returns only failures of the source. Those of the stream reach its receiver.
 func (u *upload) send(ctx context.Context, g *leg, stream wirepb.Attachments_UploadClient, flow *transfer.Flow, offset int64, confirmed <-chan struct{}) error {
-	defer flow.Close()
 	var data []byte
 	for offset < u.size && ctx.Err() == nil {
 		n := flow.Next(u.size - offset)

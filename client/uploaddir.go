@@ -110,13 +110,13 @@ func (b *Board) checkFileSizes(ctx context.Context, files []*boardpb.Attachment)
 	}
 	settings, total := board.GetHead().GetSettings(), uint64(0)
 	for _, file := range files {
-		if limit := cmp.Or(settings.GetMaxAttachmentBytes(), 5<<30); file.Size > limit {
+		if limit := cmp.Or(settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes); file.Size > limit {
 			return refuseFile(boardpb.Code_CODE_TOO_LARGE, "split the file, or raise the board's max_attachment_bytes",
 				"the file %q has %d bytes, and the limit is %d", file.Name, file.Size, limit)
 		}
 		total += file.Size
 	}
-	if limit := cmp.Or(settings.GetMaxItemAttachmentBytes(), 20<<30); total > limit {
+	if limit := cmp.Or(settings.GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes); total > limit {
 		return refuseFile(boardpb.Code_CODE_TOO_LARGE, "attach fewer files, or raise the board's max_item_attachment_bytes",
 			"the files have %d bytes together, and the limit is %d", total, limit)
 	}

@@ -19,7 +19,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-var logsBinaries = flag.String("logs-binaries", "", "OLD,NEW: the programs that BenchmarkLogs/silent compares")
+var logsBinaries = flag.String("logs-binaries", "", "OLD,NEW: the programs that BenchmarkLogs/silent and BenchmarkAttachments/without-files compare")
 
 // jobCluster is three nodes and the command line, all from one binary.
 type jobCluster struct {
@@ -27,11 +27,11 @@ type jobCluster struct {
 	binary string
 }
 
-func startJobCluster(b *testing.B, binary string) jobCluster {
+func startJobCluster(b *testing.B, binary string, flags ...string) jobCluster {
 	c := jobCluster{&scale{b: b}, binary}
 	var err error
 	c.Cluster, err = localcluster.Start(b.Context(), localcluster.Options{Binary: binary, Dir: b.TempDir(), Nodes: 3, As: "scale",
-		Flags: []string{"--log-level=warn"}, Say: func(string, string) {}})
+		Flags: append(flags, "--log-level=warn"), Say: func(string, string) {}})
 	b.Cleanup(c.Close)
 	c.check(err)
 	return c

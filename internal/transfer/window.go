@@ -21,6 +21,7 @@ type Window struct {
 	mu       sync.Mutex
 	extra    int64 // beyond smallestWindow
 	flows    int64
+	underWay int64
 	quickest time.Duration // of all confirmations, which is taken for the delay of the empty link
 	usedAt   time.Time
 }
@@ -54,6 +55,7 @@ func (f *Flow) Close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.flows, w.usedAt = w.flows-1, time.Now()
+	w.underWay -= f.sent - f.confirmed
 }
 
 // Next says how many of the bytes that are left to send now. After 0, wait for a confirmation.
@@ -62,11 +64,12 @@ func (f *Flow) Next(left int64) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	share := (smallestWindow + w.extra) / w.flows
-	if f.sent-f.confirmed >= share {
+	// Each flow may have one piece under way, so that one which hangs does not stop the others.
+	if own := f.sent - f.confirmed; own >= share || own > 0 && w.underWay >= smallestWindow+w.extra {
 		return 0
 	}
 	n := min(max(share/4, smallestPiece), LargestPiece, left)
-	f.sent += n
+	f.sent, w.underWay = f.sent+n, w.underWay+n
 	f.pieces = append(f.pieces, piece{f.sent, time.Now()})
 	return n
 }
@@ -76,16 +79,16 @@ func (f *Flow) Confirm(offset int64) {
 	w := f.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	inUse := 2 * w.flows * (f.sent - f.confirmed) // many small files prove nothing about a larger window
+	inUse := w.underWay // many small files prove nothing about a larger window
 	for ; len(f.pieces) > 0 && f.pieces[0].end <= offset; f.pieces = f.pieces[1:] {
 		took, bytes := max(time.Since(f.pieces[0].sentAt), 1), f.pieces[0].end-f.confirmed
-		f.confirmed += bytes
+		f.confirmed, w.underWay = f.confirmed+bytes, w.underWay-bytes
 		if w.quickest == 0 || took < w.quickest {
 			w.quickest = took
 		}
 		if took > w.quickest+max(queueTarget, w.quickest/2) {
 			w.extra = max(w.extra-bytes/2, 0)
-		} else if w.extra < 2*inUse {
+		} else if w.extra < 4*inUse {
 			w.extra = min(w.extra+bytes, largestWindow)
 		}
 	}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"raftboard/client"
+)
+
+var (
+	attachmentMB     = flag.Int64("attachment-mb", 2000, "the size of the file in BenchmarkAttachments")
+	attachmentRounds = flag.Int("attachment-rounds", 3, "the files that BenchmarkAttachments moves, all of which stay in the store")
+)
+
+func BenchmarkAttachments(b *testing.B) {
+	b.Run("directory", func(b *testing.B) {
+		dir := b.TempDir()
+		compareWithRclone(b, dir, dir)
+	})
+	b.Run("s3", func(b *testing.B) {
+		bucket, found := strings.CutPrefix(os.Getenv("TEST_S3"), "s3://")
+		if !found {
+			b.Skip("run this under tools/s3.sh")
+		}
+		compareWithRclone(b, "s3://"+bucket+"/bench", "s3:"+bucket)
+	})
+	b.Run("without-files", compareSilentItems)
+}
+
+// transferSample is what one program has needed in one direction.
+type transferSample struct {
+	seconds, writeMs []float64
+	own, nodes       time.Duration
+	peakKiB          int64 // Linux starts it at the size of the parent, so it is only an upper bound of the growth
+}
+
+// compareWithRclone has the command line and rclone take turns with the same files and the same store.
+func compareWithRclone(b *testing.B, store, remote string) {
+	binary, err := exec.LookPath("raftboard")
+	if err != nil {
+		b.Fatal(err)
+	}
+	c, dir := startJobCluster(b, binary, "--attachments="+store), b.TempDir()
+	c.check(c.AwaitLevel(b.Context()))
+	var before []int64
+	for _, node := range c.Nodes {
+		before = append(before, c.peakKiB(node.PID()))
+	}
+	rclone := func(args ...string) *exec.Cmd { return exec.CommandContext(b.Context(), "rclone", args...) }
+	var samples [2][2]transferSample // up and down, each for raftboard and rclone
+	for round := range *attachmentRounds {
+		file, err := os.Create(dir + "/file")
+		c.check(err)
+		_, err = io.CopyN(file, rand.NewChaCha8([32]byte{byte(round)}), *attachmentMB*1e6) // equal content would be stored once
+		c.check(err)
+		c.check(file.Close())
+		key, copied := fmt.Sprint("findings/", round), remote+"/rclone/file"
+		fetched := dir + "/out/" + key + "/file"
+		commands := [2][2]*exec.Cmd{
+			{c.command("append", key, "1", "--attach", file.Name()), rclone("copyto", file.Name(), copied)},
+			{c.command("get", key, "--download", dir+"/out"), rclone("copyto", copied, fetched)},
+		}
+		for _, who := range []int{round % 2, 1 - round%2} {
+			c.timeTransfer(commands[0][who], &samples[0][who])
+			c.timeTransfer(commands[1][who], &samples[1][who])
+			c.check(exec.Command("cmp", file.Name(), fetched).Run())
+			c.check(os.Remove(fetched))
+		}
+		c.check(rclone("deletefile", copied).Run())
+	}
+	quantile := func(of []float64, q float64) float64 {
+		return slices.Sorted(slices.Values(of))[int(q*float64(len(of)))]
+	}
+	for i, way := range []string{"up", "down"} {
+		for who, s := range samples[i] {
+			b.Logf("%s, %s: %.2f s, with %v of its own CPU and %v of the nodes'; %d small writes had a p99 of %.1f ms", way,
+				[]string{"raftboard", "rclone"}[who], s.seconds, s.own.Round(time.Millisecond), s.nodes, len(s.writeMs), quantile(s.writeMs, 0.99))
+		}
+		ours, median := samples[i][0], quantile(samples[i][0].seconds, 0.5)
+		b.ReportMetric(float64(*attachmentMB)/median, way+"-MB/s")
+		b.ReportMetric(quantile(samples[i][1].seconds, 0.5)/median, way+"-x-rclone")
+		b.ReportMetric(quantile(ours.writeMs, 0.99), way+"-write-p99-ms")
+		b.ReportMetric(float64(ours.peakKiB)*1024/1e6, way+"-client-peak-MB")
+	}
+	var growth int64
+	for i, node := range c.Nodes {
+		growth = max(growth, c.peakKiB(node.PID())-before[i])
+	}
+	b.ReportMetric(float64(growth)*1024/1e6, "node-growth-MB")
+}
+
+// timeTransfer runs a command beside 100 small writes a second. None waits for another, so a stall counts for each that meets it.
+func (c jobCluster) timeTransfer(cmd *exec.Cmd, s *transferSample) {
+	syscall.Sync() // rclone leaves its bytes in the page cache
+	var writes sync.WaitGroup
+	var mu sync.Mutex
+	write := func() {
+		began := time.Now()
+		if _, err := c.Client.Board("default").Set(c.b.Context(), "results/scale/small", []byte("1"), client.SetOptions{Overwrite: true}); err != nil {
+			c.b.Error(err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		s.writeMs = append(s.writeMs, time.Since(began).Seconds()*1000)
+	}
+	cpuBefore, _, _ := c.used()
+	began, ended := time.Now(), make(chan struct{})
+	writes.Go(func() {
+		for tick := time.Tick(10 * time.Millisecond); ; {
+			writes.Go(write)
+			select {
+			case <-tick:
+			case <-ended:
+				return
+			}
+		}
+	})
+	out, err := cmd.CombinedOutput()
+	s.seconds = append(s.seconds, time.Since(began).Seconds())
+	close(ended)
+	if writes.Wait(); err != nil {
+		c.b.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+	cpu, _, _ := c.used()
+	s.nodes, s.own = s.nodes+cpu-cpuBefore, s.own+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
+	s.peakKiB = max(s.peakKiB, int64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss))
+}
