@@ -69,13 +69,18 @@ func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, f
 const leastPatience = 10 * time.Second
 
 // UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store or the cluster is down, or
-// the board has no room, it tries again for as long as the attempt had run, and at least 10 s. Its error then postpones the item,
-// as that of [Lease.Download] does. It is Permanent if the files are too large, or if the cluster is not set up for
-// files, because the job would then run again and again in vain.
+// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless the outage is known.
+//
+// Its error then postpones the item, as that of [Lease.Download] does. It is Permanent if the files are too large, or if
+// the cluster is not set up for files, because the job would then run again and again in vain.
 func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
 	files, err := listFiles(dir)
 	if err == nil && len(files) > 0 {
-		err = l.moveFiles(ctx, max(time.Since(l.grantedAt), leastPatience), opts, func(ctx context.Context, opts TransferOptions) error {
+		patience := time.Since(l.grantedAt)
+		if !l.loop.b.outage.lasts() {
+			patience = max(patience, leastPatience)
+		}
+		err = l.moveFiles(ctx, patience, opts, func(ctx context.Context, opts TransferOptions) error {
 			return l.loop.b.uploadListed(ctx, dir, files, opts)
 		})
 	}
@@ -154,10 +159,32 @@ func blameless(err error) bool {
 type fileOutage struct {
 	mu           sync.Mutex
 	since, until time.Time
+	wasted       time.Duration // by the attempts that it has ended
 }
 
-// excuse makes a blameless failure postpone its item, unless the work function has decided otherwise. The delay grows with
-// the outage, so that the worker gets past any number of such items to those without files.
+// lasts tells whether the item that was postponed last still waits.
+func (o *fileOutage) lasts() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return time.Now().Before(o.until)
+}
+
+// add counts an attempt, and says for how long to postpone its item. That outlasts all such attempts so far, or the
+// items would take turns at the head of the queue, and the worker would never reach those without files.
+func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if begins = grantedAt.Sub(o.until) > time.Minute; begins {
+		o.since, o.wasted = grantedAt, 0
+	}
+	o.wasted += time.Since(grantedAt)
+	age := time.Since(o.since)
+	delay = max(2*time.Second, min(age, longestRetry), min(2*o.wasted, 2*age, time.Hour)).Round(time.Second)
+	o.until = time.Now().Add(delay)
+	return delay, begins
+}
+
+// excuse makes a blameless failure postpone its item, unless the work function has decided otherwise.
 func (w *worker) excuse(lease *Lease, err error) error {
 	if err == nil || !blameless(err) {
 		return err
@@ -166,15 +193,7 @@ func (w *worker) excuse(lease *Lease, err error) error {
 	if _, permanent := errors.AsType[permanentError](err); permanent || postpones || errors.Is(err, ErrStopWork) {
 		return err
 	}
-	o := &w.b.outage
-	o.mu.Lock()
-	begins := lease.grantedAt.Sub(o.until) > time.Minute
-	if begins {
-		o.since = time.Now()
-	}
-	delay := min(max(time.Since(o.since), 2*time.Second), longestRetry).Round(time.Second)
-	o.until = time.Now().Add(delay)
-	o.mu.Unlock()
+	delay, begins := w.b.outage.add(lease.grantedAt)
 	if begins {
 		w.report(fmt.Errorf("items with files are postponed, and use no attempt: %w", err))
 	}

@@ -97,6 +97,26 @@ func TestOutputForNodesThatShareNoStoreParksItsItem(t *testing.T) {
 	})
 }
 
+func TestAWorkerGetsPastManyItemsWhoseOutputCannotBeStored(t *testing.T) {
+	withAttachedJob(t, func(t *testing.T, b *jobBoard) {
+		for i := range 20 {
+			b.enqueue(&boardpb.Item{Key: jobKey(i)})
+		}
+		breakStore(t, b.cluster, time.Hour)
+		ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
+		defer stop()
+		mustBe(t, b.Work(ctx, client.WorkOptions{Pattern: "jobs/*"}, func(ctx context.Context, l *client.Lease) (done client.Done, err error) {
+			if l.Key() == jobKey(19) {
+				stop()
+				return done, nil
+			}
+			done.Attachments, err = l.UploadDir(ctx, dirWith(t, "out"), client.TransferOptions{})
+			return done, err
+		}), nil)
+		mustBe(t, ctx.Err(), context.Canceled)
+	})
+}
+
 func TestOnlyAFaultOfTheItemUsesAnAttempt(t *testing.T) {
 	const later = "a postponed, b done, (a postponed, )*a done, "
 	down := func(d time.Duration) func(*jobBoard) { return func(b *jobBoard) { breakStore(b.t, b.cluster, d) } }
