@@ -94,3 +94,20 @@ func TestT57AReadTooLargeToSendBecomesARefusalOfThatRead(t *testing.T) {
 		t.Errorf("got %v", got.Failure)
 	}
 }
+
+func TestTheRecordsOfTheStoreAreWrittenByAnyNodeAndNoClient(t *testing.T) {
+	for _, c := range []*boardpb.Command{{Op: &boardpb.Command_UploadBegin{}}, {Op: &boardpb.Command_UploadEnd{}}, {Op: &boardpb.Command_AttachmentSweep{}}} {
+		fromClient := CheckFromClient(c)
+		c.Actor = &boardpb.Actor{Principal: "system"}
+		if fromNode := CheckForwarded(c); fromClient.GetCode() != boardpb.Code_CODE_FORBIDDEN || fromNode != nil {
+			t.Errorf("%T: a client hears %v, and a node %v", c.Op, fromClient, fromNode)
+		}
+	}
+}
+
+func TestAHookGetsOnlyTheNameOfAFileAsText(t *testing.T) {
+	set := &boardpb.Set{Attachments: []*boardpb.Attachment{{Name: "a.pdf", Sha256: "hash", Ticket: "ticket"}}}
+	if got := textsOf(nil, "", set.ProtoReflect()); len(got) != 1 || got[0] != (Text{"attachments/0/name", "a.pdf"}) {
+		t.Error(got)
+	}
+}
