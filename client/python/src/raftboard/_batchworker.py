@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
-from ._causes import Permanent, StopWork, is_interruption, is_stray_cancellation, postponement
+from ._causes import Permanent, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import ChainedClaim, Claim, Hold
@@ -175,9 +175,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
         endings = []
         for lease, outcome in items:
             hold = lease._held
-            self._warn_of_files(outcome)
-            if hold.workspace.outputs and not isinstance(outcome, BaseException):
-                continue  # Its upload must not hold up the other results.
+            if holds_up_files(outcome) or (hold.workspace.outputs and not isinstance(outcome, BaseException)):
+                continue  # Its files must not hold up the other results.
             if not (hold.ended or hold.halt() or (lease.lost and isinstance(outcome, BaseException))):
                 with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                     park = self._is_last(lease) or (isinstance(outcome, Permanent) and not shared)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from ._causes import NoRoomOnDisk, holds_up_files
 from ._disk import NEEDS_DIR, Attach
-from ._engine import Runner, backoff, first, now
+from ._engine import Runner, backoff, first, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
 from ._records import Attachment, Object, attachments_in
@@ -18,6 +18,21 @@ from ._workspace import Patience
 
 GIVE_BACK_TIME = 2.0  # Before a time limit.
 LOOK_EVERY = 0.25
+MAX_POSTPONEMENT = 3600.0
+
+
+class Outage:
+    """The time that a worker has lost since files last moved. Longer delays keep that from starving other items."""
+
+    def __init__(self) -> None:
+        self._lost = self._counted_until = 0.0
+
+    def delay(self, hold: Hold, cause: BaseException) -> float:
+        since, self._counted_until = self._counted_until, now()
+        if not since:
+            log.warning("the worker postpones items with files, which uses no attempts: %s", cause)
+        self._lost += now() - max(since, hold.workspace.began)
+        return min(2 * self._lost, MAX_POSTPONEMENT)
 
 
 class JobTransfer(Transfer):
@@ -47,6 +62,7 @@ class JobTransfer(Transfer):
                     raise
                 await asyncio.sleep(backoff(failures := failures + 1))
             else:
+                self._hold.workspace.moved_files |= bool(request.piece)
                 if request.body:
                     patience.failing_since = None
                 return answer

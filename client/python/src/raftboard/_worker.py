@@ -24,7 +24,7 @@ from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
-from ._jobfiles import excusing_full_disk, store_outputs
+from ._jobfiles import Outage, excusing_full_disk, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._origin import writes_under
@@ -138,7 +138,8 @@ class BaseWorker(ABC, Generic[C]):
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
-        self._interrupted = self._warned = self._warned_of_files = self._looked_below = False
+        self._interrupted = self._warned = self._looked_below = False
+        self._outage = Outage()
         self._offer_limit_at = 0.0
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
@@ -277,7 +278,8 @@ class BaseWorker(ABC, Generic[C]):
                 hold.close_journal()
                 if hold.workspace.close():
                     hold.remove_workspace()
-                    self._warned_of_files &= hold.ended != "done" or not hold.workspace.sent
+                    if hold.ended == "done" and hold.workspace.moved_files:
+                        self._outage = Outage()
                 claim.left_leases |= not hold.settled
                 self._presence.backing_off &= hold.ended != "done"
             with self._counting:
@@ -358,13 +360,9 @@ class BaseWorker(ABC, Generic[C]):
                 await self._pause(error, failures)
                 failures += 1
 
-    def _warn_of_files(self, cause: object) -> None:
-        if holds_up_files(cause) and not self._warned_of_files:
-            self._warned_of_files = True
-            log.warning("the worker postpones items with files, which uses no attempts: %s", cause)
-
     async def _postpone(self, lease: AsyncLease, delay: float, cause: BaseException) -> None:
-        self._warn_of_files(cause)
+        if holds_up_files(cause):
+            delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
         if not lease._held.ended:
             await lease.release(retry_after=delay)

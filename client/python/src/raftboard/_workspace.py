@@ -27,8 +27,9 @@ class Workspace:
         self.inputs: Path | None = None  # Set once all files are there.
         self.outputs: Path | None = None
         self.sent = False  # An upload of outputs has begun.
+        self.moved_files = False
         self.shared_patience: Patience | None = None
-        self._key, self._began = key, now()
+        self._key, self.began = key, now()
         self._root: Path | None = None
         self._maker = 0
         self._removed = False
@@ -39,7 +40,7 @@ class Workspace:
         self.inputs, self.outputs = (Path(path) if os.path.lexists(path) else None for path in (inputs, outputs))
 
     def patience(self) -> Patience:
-        return self.shared_patience or Patience(max(now() - self._began, LEAST_PATIENCE))
+        return self.shared_patience or Patience(max(now() - self.began, LEAST_PATIENCE))
 
     def directory(self, name: str) -> Path:
         with self._lock:
