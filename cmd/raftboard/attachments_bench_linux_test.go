@@ -46,9 +46,9 @@ type transferSample struct {
 
 // compareWithRclone has the command line and rclone take turns with the same files and the same store.
 func compareWithRclone(b *testing.B, store, remote string) {
-	binary, err := exec.LookPath("raftboard")
-	if err != nil {
-		b.Fatal(err)
+	binary := b.TempDir() + "/raftboard" // the test program is larger, and may collect its garbage differently
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
+		b.Fatalf("%v\n%s", err, out)
 	}
 	c, dir := startJobCluster(b, binary, "--attachments="+store), b.TempDir()
 	c.check(c.AwaitLevel(b.Context()))
@@ -95,6 +95,7 @@ func compareWithRclone(b *testing.B, store, remote string) {
 	var growth int64
 	for i, node := range c.Nodes {
 		growth = max(growth, c.peakKiB(node.PID())-before[i])
+		b.Logf("the peak of node %d rose from %d to %d KiB", i+1, before[i], c.peakKiB(node.PID()))
 	}
 	b.ReportMetric(float64(growth)*1024/1e6, "node-growth-MB")
 }
