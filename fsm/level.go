@@ -5,6 +5,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/hint"
 )
 
@@ -17,7 +18,7 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 	if level >= MaxLevel || RequiredLevel(c) <= max(level, 1) {
 		return nil
 	}
-	if r := board.CheckOldCap(c); r != nil {
+	if r := board.CheckOldCap(c); r != nil && level < state.Level3 {
 		return r
 	}
 	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(RequiredLevel(c)),
