@@ -16,9 +16,25 @@ func olderSnapshotsRestore(t fataler, v *state.View) {
 	}
 }
 
+func hasVersionWithFiles(v *state.View) (found bool) {
+	for _, name := range v.BoardNames() {
+		for text := range v.Board(name).Attachments() {
+			ref, _ := state.ParseRef(text)
+			found = found || v.Board(name).EntryAt(ref.Key, ref.Number) != nil
+		}
+	}
+	return found
+}
+
 func olderSnapshotRestores(t fataler, v *state.View, level uint32) {
 	t.Helper()
 	write, err := SnapshotAt(v, level)
+	if hasVersionWithFiles(v) {
+		if err == nil {
+			t.Fatalf("a snapshot of level %d drops attached files", level)
+		}
+		return
+	}
 	if err != nil && (level == 1 || v.Unsettled()) {
 		return // the tests of transport check which states are refused
 	} else if err != nil {
