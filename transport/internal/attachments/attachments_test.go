@@ -3,14 +3,17 @@ package attachments_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
 )
@@ -86,7 +89,11 @@ func TestNodesThatDoNotShareAStoreRefuseFiles(t *testing.T) {
 		for _, next := range []string{newStore(t), store} {
 			f.eventually("the status warns", func() bool { return f.warns("do not share a store") })
 			for node := range 3 {
-				f.wantRefusal(f.piece(node, 1, "", []byte("x")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "not_shared")
+				field := "not_shared"
+				if f.stores[node] == "" {
+					field = "no_store"
+				}
+				f.wantRefusal(f.piece(node, 1, "", []byte("x")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, field)
 			}
 			f.stores[2] = next
 			f.restart(2)
@@ -114,6 +121,34 @@ func TestAnEmptyStoreIsNoLossOfFilesUntilAnOperatorSaysSo(t *testing.T) {
 		}
 		f.eventually("the warning goes", func() bool { return !f.warns("store") })
 		f.put("facts/b", []byte("b"))
+	})
+}
+
+func TestARecoveredClusterWaitsForItsStoreAndCopiesItsFiles(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		store := newStore(t)
+		f := start(t, store)
+		f.put("facts/a", []byte("a"))
+		before := *f
+		noError(f.Stop(0))
+		survivor := must(node.OpenSurvivor(f.Member(0).Dir))
+		id, _, err := survivor.Recover()
+		noError(errors.Join(err, survivor.Close()))
+		f.id, f.stores[0] = id, newStore(t)
+		f.restart(0)
+		_, failure := f.get(0, "facts/a", 0, 0)
+		f.wantRefusal(failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "wrong_store")
+
+		f.stores[0] = store
+		f.restart(0)
+		f.want(0, "facts/a", []byte("a"))
+		f.eventually("the file is copied, and its old record has gone", func() bool {
+			view := f.Running(0).Node().View()
+			return slices.Collect(view.StoredFiles())[0].Owner == id && len(slices.Collect(view.Uploads())) == 0
+		})
+		if old, own := before.objects("parts"), f.objects("parts"); len(old) != 1 || len(own) != 1 {
+			t.Errorf("the earlier id has %v and the new one %v, want one part each", old, own)
+		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package attachments
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,13 +89,14 @@ func (s *Service) noteLost(boardName, ref string, file *boardpb.Attachment, err 
 func (s *Service) readAnyCopy(ctx context.Context, file *boardpb.Attachment, from, to uint64, each func([]byte) error) error {
 	counted := func(data []byte) error { from += uint64(len(data)); return each(data) }
 	view, lost := s.node().View(), blob.ErrMissing
-	if recorded := view.StoredFile(file.Sha256); recorded != nil {
+	recorded := view.StoredFile(file.Sha256)
+	if recorded != nil {
 		if lost = s.read(ctx, placeOf(recorded), file, from, to, counted); !isLost(lost) {
 			return lost
 		}
 	}
 	copies, err := s.findCopies(ctx, file.Sha256)
-	if err != nil {
+	if err != nil && recorded == nil && len(copies) == 0 { // otherwise a prefix that this node may not read would hide the loss
 		return err
 	}
 	for _, at := range copies {
@@ -115,10 +117,8 @@ func (s *Service) findCopies(ctx context.Context, sum string) (copies []place, _
 		if len(owner.Name) != len(s.clusterID()) { // such as lost+found, which a node may not read
 			continue
 		}
-		uploads, err := s.Store.List(ctx, path.Join(owner.Name, "files", sum))
-		if err != nil {
-			return nil, err
-		}
+		uploads, unread := s.Store.List(ctx, path.Join(owner.Name, "files", sum))
+		err = cmp.Or(err, unread)
 		for _, u := range uploads {
 			if isID(u.Name) {
 				copies = append(copies, place{owner.Name, u.Name})

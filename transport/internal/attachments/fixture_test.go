@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 	"raftboard/transport/internal/blob"
@@ -68,7 +69,11 @@ type fixture struct {
 func start(t *testing.T, stores ...string) *fixture {
 	t.Helper()
 	f := &fixture{t: t, ctx: clustertest.As(t.Context(), "ann"), stores: stores, store: must(blob.Open(stores[0]))}
-	f.Servers = must(clustertest.Open(clustertest.Options{Dir: t.TempDir(), Nodes: len(stores), Configure: func(i int, c *transport.Config) { c.Attachments = f.stores[i] }}))
+	f.Servers = must(clustertest.Open(clustertest.Options{Dir: t.TempDir(), Nodes: len(stores), Configure: func(i int, c *transport.Config) {
+		if c.Attachments = f.stores[i]; len(stores) == 1 {
+			c.OpenStores = node.OpenStores // a recovery needs real files
+		}
+	}}))
 	t.Cleanup(func() {
 		if !strings.HasPrefix(stores[0], "s3:") { // Close lets minutes pass, which only virtual time needs
 			f.Close()

@@ -50,10 +50,10 @@ type uploadFailure struct {
 type cachedTest struct {
 	run func() error
 
-	mu     sync.Mutex
-	done   chan struct{} // of the newest run
-	err    error
-	passed time.Time
+	mu            sync.Mutex
+	done          chan struct{} // of the newest run
+	err           error
+	began, passed time.Time
 }
 
 // start runs the test unless it is running or has passed lately. The channel is closed when the result is there.
@@ -62,7 +62,7 @@ func (c *cachedTest) start() <-chan struct{} {
 	defer c.mu.Unlock()
 	if c.done == nil || concurrent.Closed(c.done) && time.Since(c.passed) >= goodFor {
 		done := make(chan struct{})
-		c.done = done
+		c.done, c.began = done, time.Now()
 		go func() { c.set(c.run()); close(done) }()
 	}
 	return c.done
@@ -88,6 +88,16 @@ func (c *cachedTest) last() error {
 	return c.err
 }
 
+// overdue returns blob.ErrSilent while a run takes far longer than it should.
+func (c *cachedTest) overdue() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.done != nil && !concurrent.Closed(c.done) && time.Since(c.began) > goodFor {
+		return blob.ErrSilent
+	}
+	return nil
+}
+
 // result waits for the test. If it has failed before, a store that still hangs holds the caller up only briefly.
 func (c *cachedTest) result(ctx context.Context) error {
 	var impatient <-chan time.Time
@@ -111,17 +121,21 @@ func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool,
 	if _, err := s.Store.Get(ctx, s.markerName()); !errors.Is(err, blob.ErrMissing) {
 		return err == nil, err
 	}
-	own := s.clusterID()
+	var owner string // after a recovery, the files are under the cluster's earlier id
 	for f := range view.StoredFiles() {
-		switch {
-		case f.Owner != own:
-		case !s.Configured && len(memberIDs(view)) > 1:
-			return false, withoutStore(s.Member.Self.Name)
-		default:
-			return false, errWrongStore
-		}
+		owner = f.Owner
+		break
 	}
-	return false, nil
+	if owner == "" {
+		return false, nil
+	}
+	if _, err := s.Store.Get(ctx, path.Join(owner, "store")); !errors.Is(err, blob.ErrMissing) {
+		return false, err
+	}
+	if !s.Configured && len(memberIDs(view)) > 1 {
+		return false, withoutStore(s.Member.Self.Name)
+	}
+	return false, errWrongStore
 }
 
 func (s *Service) probe(ctx context.Context) error {
@@ -211,6 +225,9 @@ func (s *Service) storeRefusal(err error) *boardpb.Result {
 	switch {
 	case errors.Is(err, errNotShared):
 		r.Field, r.Message = "not_shared", err.Error()
+		if files, _ := s.node().View().StoredTotals(); files == 0 && !s.Configured {
+			r.Field = "no_store" // the cluster was never set up for files, so a worker should not wait for that
+		}
 		r.Hint = "an operator must start every node with the same --attachments s3://BUCKET/PREFIX, or a directory that all of them mount (docs/attachments.md)"
 	case errors.Is(err, errWrongStore):
 		r.Field = "wrong_store"
@@ -262,7 +279,7 @@ func (s *Service) State() *wirepb.AttachmentStoreState {
 	if !errors.Is(apart, errNotShared) {
 		apart = nil
 	}
-	if err := cmp.Or(s.own.last(), apart, s.recentFailure()); err != nil {
+	if err := cmp.Or(s.own.last(), s.own.overdue(), apart, s.recentFailure()); err != nil {
 		r := s.storeRefusal(err)
 		shown.Problem, shown.Detail = r.Field, r.Message+"; "+r.Hint
 	}
@@ -299,7 +316,7 @@ func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
 		return
 	}
 	for _, n := range nodes {
-		if store := n.Attachments; store != nil && (store.Problem == "" || store.Problem == "not_shared") {
+		if store := n.Attachments; store != nil && (store.Problem == "" || store.Problem == "not_shared" || store.Problem == "no_store") {
 			store.Problem, store.Detail = problem, detail
 		}
 	}

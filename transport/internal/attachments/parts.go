@@ -3,6 +3,7 @@ package attachments
 import (
 	"context"
 	"encoding"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -14,8 +15,9 @@ import (
 )
 
 const (
-	partsAtOnce     = 3        // that wait for the store to confirm them, while the next one arrives
-	checkpointBytes = 64 << 20 // an upload that moves to another node repeats at most this, or about a second of work
+	partsAtOnce     = 3                // that wait for the store to confirm them, while the next one arrives
+	checkpointBytes = 64 << 20         // an upload that moves to another node repeats at most this, or about a second of work
+	longPause       = 10 * time.Second // a store may drop the request of a caller who sends nothing for so long
 	// Together these bound a manifest.
 	minParts, smallPieceBytes = 1000, 64 << 10
 )
@@ -57,7 +59,11 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 		}
 		return nil
 	})
-	return group.Wait()
+	err := group.Wait()
+	if err != nil && u.paused && !errors.Is(err, blob.ErrFull) {
+		return brokeOff(err)
+	}
+	return err
 }
 
 // writePart passes bytes on as they come, because a store drops a request that stays silent for long.
@@ -70,10 +76,12 @@ func (u *upload) writePart(ctx context.Context, body io.Reader, buffer []byte, s
 				return nil, err
 			}
 		}
+		asked := time.Now()
 		n, err := io.ReadAtLeast(body, buffer[:min(size-at, blockBytes-at%blockBytes)], 1)
 		if err != nil {
 			return nil, brokeOff(fmt.Errorf("only %d of %d bytes have come: %w", u.received, u.record.Size, err))
 		}
+		u.paused = u.paused || time.Since(asked) > longPause
 		if err := w.Write(ctx, buffer[:n]); err != nil {
 			return nil, err
 		}

@@ -158,7 +158,9 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 	case refusalIn(err) != nil:
 		return refusalIn(err)
 	default:
-		s.own.expire()
+		if s.own.expire(); errors.Is(err, blob.ErrSilent) {
+			s.own.set(err) // later transfers wait for a probe instead, and only briefly
+		}
 		return s.storeRefusal(err)
 	}
 }

@@ -36,6 +36,7 @@ type upload struct {
 	hash   hash.Hash
 	sum    string // once all bytes are there
 	parts  []part
+	paused bool         // for long, so the store may not be to blame for a failure
 	report func() error // tells the caller how far it is
 
 	mu         sync.Mutex
