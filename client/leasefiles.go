@@ -69,7 +69,7 @@ func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, f
 const leastPatience = 10 * time.Second
 
 // UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store or the cluster is down, or
-// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless the outage is known.
+// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless others have just done so.
 //
 // Its error then postpones the item, as that of [Lease.Download] does. It is Permanent if the files are too large, or if
 // the cluster is not set up for files, because the job would then run again and again in vain.
@@ -162,11 +162,11 @@ type fileOutage struct {
 	wasted       time.Duration // by the attempts that it has ended
 }
 
-// lasts tells whether the item that was postponed last still waits.
+// lasts tells whether attempts have waited in vain, and the last of their items is still postponed.
 func (o *fileOutage) lasts() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return time.Now().Before(o.until)
+	return o.wasted >= leastPatience && time.Now().Before(o.until)
 }
 
 // add counts an attempt, and says for how long to postpone its item. That outlasts all such attempts so far, or the

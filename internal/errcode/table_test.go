@@ -120,6 +120,7 @@ func TestPythonRaisesTheExceptionOfEachRow(t *testing.T) {
 			}
 		}
 	}
+	raised["store_unavailable"] = find(`== "store_unavailable":\s+return (\w+)`)
 	byStatus := map[string]string{}
 	for pair := range strings.SplitSeq(find(`_BY_STATUS = \{(.*)\}`), ", ") {
 		status, class, _ := strings.Cut(pair, ": ")
