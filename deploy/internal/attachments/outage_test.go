@@ -43,6 +43,9 @@ func (s *site) workThrough(o outage) {
 	s.want(workstation, `raftboard results 'claims/*' -o jsonl | jq -r .key`, "claims/plain")
 
 	s.store.Run(o.end)
+	if o != s.stopped { // slow refusals put the items off for minutes
+		workstation.Eventually("raftboard edit 'claims/*' --status delayed --delay 0; sleep 1; test -s ended")
+	}
 	s.awaitWorker(workstation)
 	s.want(workstation, troubled, "")
 	workstation.Run(`raftboard results 'claims/*' --download got

@@ -27,7 +27,9 @@ func TestAReleasedWorkerNeitherRunsNorAwaitsAnItemWithFiles(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(c.dir, "scan.pdf"), []byte("%PDF-1.4"), 0o600))
 
 	workers := map[string][]string{"command": {os.Getenv(oldBinary), "work", "claims/command-*", "--until-empty", "--", "echo", "1"}}
-	if oldLevel() > 1 { // the first release has no Python client
+	if oldLevel() == 1 { // the first release has neither work nor a Python client
+		workers["command"] = []string{os.Getenv(oldBinary), "run", "--next", "claims/command-*", "--", "echo", "1"}
+	} else {
 		workers["python"] = []string{cmp.Or(os.Getenv("TEST_PYTHON"), "python3"), "-Bc",
 			`import raftboard; raftboard.Board().work("claims/python-*", lambda lease: 1, until_empty=True)`}
 	}
