@@ -35,7 +35,7 @@ var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_DIGEST_REGRESSED:       {4, 409, codes.FailedPrecondition, "ErrDigestRegressed", "Error", "The digest would hide an older one without covering more."},
 	boardpb.Code_CODE_UNAVAILABLE:            {5, 503, codes.Unavailable, "ErrUnavailable", "Unavailable", "No leader answered in time."},
 	boardpb.Code_CODE_READ_TIMEOUT:           {5, 503, codes.DeadlineExceeded, "ErrReadTimeout", "Unavailable", "The node did not reach the revision that you asked for in time."},
-	boardpb.Code_CODE_STORE_UNAVAILABLE:      {5, 503, codes.Unavailable, "ErrStoreUnavailable", "Unavailable", "The store of attachments is down or full, or the nodes do not share one."},
+	boardpb.Code_CODE_STORE_UNAVAILABLE:      {5, 503, codes.Unavailable, "ErrStoreUnavailable", "NotDone", "The store of attachments is down or full, or the nodes do not share one."},
 	boardpb.Code_CODE_UNAUTHENTICATED:        {6, 401, codes.Unauthenticated, "ErrUnauthenticated", "Forbidden", "The credential is missing, unknown, expired or revoked."},
 	boardpb.Code_CODE_FORBIDDEN:              {6, 403, codes.PermissionDenied, "ErrForbidden", "Forbidden", "Your role or scope, the key's owner or a hook does not allow this."},
 	boardpb.Code_CODE_BAD_REQUEST:            {7, 400, codes.InvalidArgument, "ErrBadRequest", "Error", "An argument is wrong, and `field` names it."},
