@@ -65,6 +65,7 @@ type leg struct {
 	ep       *endpoint
 	end      context.CancelCauseFunc
 	advanced bool // the transfer got further than ever before
+	flowing  bool // the node had accepted an upload, and did not hang before the end
 
 	mu             sync.Mutex
 	quiet, stalled time.Duration

@@ -12,6 +12,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attachname"
+	"raftboard/internal/errcode"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -19,7 +20,8 @@ import (
 func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
 
 // Download writes the item's files to dir, and those of its prerequisites' results to dir/needs/KEY, as [Board.DownloadAll]
-// does. Without files it does nothing. If the credential does not reach some of them, it fetches the others and returns ErrForbidden.
+// does. Without files it does nothing. If the credential does not reach some of them, it fetches the others and returns ErrForbidden
+// with the field "withheld".
 //
 // Return its error from a work function, or pass it to [Lease.Finish]. If the store, the cluster or a full disk is
 // at fault, the item is then postponed without using up an attempt.
@@ -37,8 +39,9 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 			var rows []*wirepb.AttachmentsRow // of each file
 			for _, row := range page.GetRows() {
 				if row.Withheld && withheld == nil {
-					withheld = refuseFile(boardpb.Code_CODE_FORBIDDEN, "use a credential that may read that result",
+					refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "use a credential that may read that result",
 						"%s needs the files of %s, which this credential does not reach", l.Key(), row.Prerequisite)
+					refused.Result.Field, withheld = "withheld", refused
 				}
 				for _, file := range row.Attachments {
 					files, rows = append(files, file), append(rows, row)
@@ -84,7 +87,7 @@ func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 			return l.loop.b.uploadListed(ctx, dir, files, opts)
 		})
 	}
-	if errors.Is(err, ErrTooLarge) || needsSetup(err) {
+	if err != nil && errcode.RulesOutFiles(resultOf(err)) {
 		return nil, Permanent(err)
 	} else if err != nil {
 		return nil, err
@@ -95,20 +98,28 @@ func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 // timeToPostpone is how long before its time limit an attempt stops waiting for its files.
 const timeToPostpone = 2 * time.Second
 
-// moveFiles repeats move while it fails through no fault of the item, until patience has passed since the first failure.
+// moveFiles repeats move while it fails through no fault of the item, until it has got no further for as long as patience.
 func (l *Lease) moveFiles(work context.Context, patience time.Duration, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
 	ctx, stop := context.WithCancel(work)
 	defer stop()
 	var failed atomic.Bool
 	var movedAt atomic.Pointer[time.Time]
 	movedAt.Store(new(time.Now()))
+	furthest := map[string]int64{} // a repeat begins its files anew, which is no progress
 	watched := TransferOptions{OnProgress: func(name string, done, total int64) {
 		movedAt.Store(new(time.Now()))
+		if done > furthest[name] {
+			furthest[name] = done
+			failed.Store(false)
+		}
 		opts.progress(name, done, total)
 	}}
 	l.mu.Lock()
 	left := l.untilLimit()
 	l.mu.Unlock()
+	if deadline, has := work.Deadline(); has {
+		left = min(left, time.Until(deadline))
+	}
 	// A sound transfer that is too slow must meet the time limit, or its item would come back for ever.
 	defer time.AfterFunc(left-min(timeToPostpone, left/4), func() {
 		if failed.Load() || time.Since(*movedAt.Load()) > min(transferSilence, max(left/2, time.Second)) {
@@ -124,13 +135,15 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, opts Tra
 			return err
 		case ctx.Err() != nil:
 			return blamelessError{last}
-		case !blameless(err) && !survivable(err) && !diskFull(err):
+		case errors.Is(err, ErrStoreUnavailable) && errcode.NeedsSetup(resultOf(err)):
+			return blamelessError{err}
+		case !errcode.HoldsUpFiles(resultOf(err)) && !survivable(err) && !diskFull(err):
 			return err
 		default:
 			last = err
 		}
 		if !failed.Swap(true) {
-			until = time.Now().Add(patience)
+			n, until = 0, time.Now().Add(patience)
 		}
 		pause := min(backoff(n, 200*time.Millisecond, 5*time.Second), time.Until(until))
 		if pause <= 0 || l.Context().Err() != nil || l.loop.c.rest(ctx, pause) != nil {
@@ -150,9 +163,13 @@ type blamelessError struct{ error }
 
 func (e blamelessError) Unwrap() error { return e.error }
 
+// blameless leaves out a full board unless a transfer has met it, because any write can.
 func blameless(err error) bool {
+	if _, permanent := errors.AsType[permanentError](err); permanent || err == nil {
+		return false
+	}
 	_, marked := errors.AsType[blamelessError](err)
-	return marked || errors.Is(err, ErrStoreUnavailable) || errors.Is(err, ErrLimitAttachments)
+	return marked || errcode.HoldsUpFiles(resultOf(err)) && !errors.Is(err, ErrLimitBoardBytes)
 }
 
 // fileOutage is a time in which a board's items are postponed because of their files.
@@ -186,12 +203,11 @@ func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool)
 
 // excuse makes a blameless failure postpone its item, unless the work function has decided otherwise.
 func (w *worker) excuse(lease *Lease, err error) error {
-	if err == nil || !blameless(err) {
+	if _, postpones := errors.AsType[retryAfterError](err); postpones || !blameless(err) || errors.Is(err, ErrStopWork) {
 		return err
 	}
-	_, postpones := errors.AsType[retryAfterError](err)
-	if _, permanent := errors.AsType[permanentError](err); permanent || postpones || errors.Is(err, ErrStopWork) {
-		return err
+	if w.opts.UntilEmpty && errors.Is(err, ErrLimitBoardBytes) { // as when the result itself does not fit
+		return fmt.Errorf("%w: %w", ErrStopWork, err)
 	}
 	delay, begins := w.b.outage.add(lease.grantedAt)
 	if begins {

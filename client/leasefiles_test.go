@@ -85,15 +85,36 @@ func TestAFencedWorkerAttachesNothing(t *testing.T) {
 	})
 }
 
-func TestOutputForNodesThatShareNoStoreParksItsItem(t *testing.T) {
+func TestAnOutputParksItsItemOnlyIfNoNodeNamesAStore(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Configure: func(_ int, c *transport.Config) { c.Attachments = "" }})
-		_ = jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a").work(client.WorkOptions{UntilEmpty: true},
-			func(ctx context.Context, l *client.Lease) (done client.Done, err error) {
-				done.Attachments, err = l.UploadDir(ctx, dirWith(t, "out"), client.TransferOptions{})
-				return done, err
-			}, "jobs/a 1 parked")
+	for without, want := range map[int]client.AttemptOutcome{2: client.AttemptPostponed, 3: client.AttemptParked} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := clustertest.Start(t, clustertest.Options{Configure: func(i int, c *transport.Config) {
+				if i < without {
+					c.Attachments = ""
+				}
+			}})
+			lease := claim(t, t.Context(), jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a").loop(), "jobs/a", 0)
+			_, err := lease.UploadDir(t.Context(), dirWith(t, "out"), client.TransferOptions{})
+			if got, _, _ := lease.Finish(t.Context(), client.Done{}, err, 0); got != want {
+				t.Errorf("with %d nodes that name no store, the item is %s: %v", without, got, err)
+			}
+		})
+	}
+}
+
+func TestAnOutputThatHasGotFurtherWaitsAnew(t *testing.T) {
+	onLoneNode(t, func(t *testing.T, cluster *clustertest.Cluster, near *client.Board) {
+		uploaded(t, near, "first", nil, client.TransferOptions{})
+		thinLink(cluster, clustertest.Others, megabit)
+		b, _ := countedBoard(t, cluster, cluster.Addrs()...)
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		mustBe(t, err, nil)
+		dir := t.TempDir()
+		mustBe(t, os.WriteFile(dir+"/out", noise(2e6), 0o600), nil)
+		breakStore(t, cluster, 3*time.Second)
+		_, err = claim(t, t.Context(), loop, "claims/a", 0).UploadDir(t.Context(), dir, onceAt(17e5, func() { breakStore(t, cluster, 7*time.Second) }))
+		mustBe(t, err, nil)
 	})
 }
 

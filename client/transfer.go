@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 )
 
 // TransferOptions are the options of uploads and downloads.
@@ -94,7 +95,7 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 	asked := map[*endpoint]int{}
 	var failingSince time.Time
 	limits := c.withCallLimits
-	for failures, waits := 0, 0; ; {
+	for failures, waits, repeats := 0, 0, 0; ; {
 		var ep *endpoint
 		if unable == nil {
 			connecting, cancel := limits(ctx)
@@ -107,25 +108,31 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 			return unable
 		}
 		token, _ := c.tokens().current() // the stream meets the same failure
-		advanced, err := ep.runLeg(ctx, try)
+		g := &leg{ep: ep}
+		err := g.run(ctx, try)
 		if ep.exit(); err == nil {
 			return nil
 		}
 		if over := c.mayTry(ctx); over != nil {
 			return unanswered(boardpb.Proposed_PROPOSED_NO, over, "the transfer was stopped: %v", over)
 		}
-		if advanced {
-			failures, unable, limits = 0, nil, c.withCallTimeout
+		if g.advanced {
+			failures, repeats, unable, limits = 0, 0, nil, c.withCallTimeout
+			clear(asked)
 		}
 		switch {
 		case errors.Is(err, ErrLimitRequests), errors.Is(err, ErrRateLimited):
 			_ = c.rest(ctx, backoff(waits, 50*time.Millisecond, 2*time.Second))
 			failures, waits = 0, waits+1
+		case g.flowing && repeats < leastTries && errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down":
+			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second)) // the node keeps no copy of a part, so it cannot repeat one
+			repeats++
 		case errors.Is(err, ErrStoreUnavailable), errors.Is(err, ErrNotActive):
 			if len(asked) == 0 {
 				c.routes.refresh(ep) // a new client knows only the nodes of its Config
 			}
-			if unable == nil || needsSetup(unable) { // a node that has lost its mount explains why the others miss it
+			// A node that has lost its mount explains why the others miss it. Setup is needed only if all nodes say so.
+			if unable == nil || errcode.NeedsSetup(resultOf(unable)) || resultOf(unable).Field == "not_shared" && !errcode.NeedsSetup(resultOf(err)) {
 				unable = err
 			}
 			asked[ep]++
@@ -148,11 +155,6 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 	}
 }
 
-// needsSetup tells that the cluster has not been set up for files, so that waiting does not help.
-func needsSetup(err error) bool {
-	return errors.Is(err, ErrNotActive) || errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "not_shared"
-}
-
 // notYetAsked is Client.connected for a node that has not refused a transfer, or nil if there is none. A proxy
 // stands for several nodes.
 func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endpoint {
@@ -172,13 +174,12 @@ func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endp
 	return nil
 }
 
-func (e *endpoint) runLeg(ctx context.Context, try func(context.Context, *leg) error) (advanced bool, err error) {
-	link, err := e.bulk()
-	if err != nil {
-		return false, err
+func (g *leg) run(ctx context.Context, try func(context.Context, *leg) error) (err error) {
+	e := g.ep
+	if g.bulkLink, err = e.bulk(); err != nil {
+		return err
 	}
 	e.c.routes.heard(e) // learn the other nodes while this one lives
-	g := &leg{bulkLink: link, ep: e}
 	ctx, g.end = context.WithCancelCause(e.c.outgoing(ctx))
 	defer g.end(nil)
 	e.c.start(func() { g.watch(ctx) })
@@ -186,7 +187,7 @@ func (e *endpoint) runLeg(ctx context.Context, try func(context.Context, *leg) e
 	if cause := context.Cause(ctx); errors.Is(err, ErrUnavailable) && cause != nil && !errors.Is(cause, context.Canceled) {
 		err = unanswered(boardpb.Proposed_PROPOSED_NO, cause, "%v", cause)
 	}
-	return g.advanced, err
+	return err
 }
 
 // receiveAll gives each message of a stream to take, which says whether it was more than a sign of life.

@@ -178,6 +178,17 @@ func storedParts(cluster *clustertest.Cluster) []string {
 	return parts
 }
 
+func TestAnUploadOutlastsAPartThatTheStoreRefuses(t *testing.T) {
+	onLoneNode(t, func(t *testing.T, cluster *clustertest.Cluster, _ *client.Board) {
+		thinLink(cluster, clustertest.Others, megabit)
+		b, _ := countedBoard(t, cluster, cluster.Addrs()...)
+		uploaded(t, b, "a", noise(1e6), onceAt(3e5, func() {
+			parts, _ := filepath.Glob(filepath.Join(cluster.AttachmentsDir, "*", "parts"))
+			mustBe(t, os.RemoveAll(parts[0]), nil)
+		}))
+	})
+}
+
 func TestALostFileIsNamedAndLeavesNothingOnDisk(t *testing.T) {
 	onLoneNode(t, func(t *testing.T, cluster *clustertest.Cluster, b *client.Board) {
 		data, dir := noise(1_500_000), t.TempDir()

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attachname"
@@ -82,12 +83,16 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		Board: u.b.name, Incarnation: u.b.Incarnation(), Name: u.name, Size: uint64(u.size), Resume: u.resume}})
 	var flow *transfer.Flow
 	var received int64
+	var movedAt time.Time
 	confirmed, sent := make(chan struct{}, 1), func() error { return nil }
 	err = receiveAll(g, stream, func(m *wirepb.UploadResponse) (bool, error) {
 		u.stored = cmp.Or(m.Attachment, u.stored)
 		before := received
 		if m.Accepted {
 			u.resume, received = cmp.Or(m.Resume, u.resume), max(received, int64(m.Received))
+			if flow == nil || received > before {
+				movedAt = time.Now()
+			}
 			if flow == nil {
 				flow = g.window.Open(int64(m.Stored))
 				sent = concurrent.Start(func() error { return u.send(ctx, g, stream, flow, int64(m.Stored), confirmed) })
@@ -107,6 +112,7 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	unread := sent()
 	if flow != nil {
 		flow.Close()
+		g.flowing = time.Since(movedAt) < transferSilence
 	}
 	if unread != nil || u.stored != nil {
 		return unread

@@ -120,5 +120,9 @@ func (b *Board) checkFileSizes(ctx context.Context, files []*boardpb.Attachment)
 		return refuseFile(boardpb.Code_CODE_TOO_LARGE, "attach fewer files, or raise the board's max_item_attachment_bytes",
 			"the files have %d bytes together, and the limit is %d", total, limit)
 	}
+	if limit := cmp.Or(settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes); total > limit {
+		return refuseFile(boardpb.Code_CODE_TOO_LARGE, "attach less, or raise the board's max_board_attachment_bytes",
+			"the files have %d bytes together, and the limit of the whole board is %d", total, limit)
+	}
 	return nil
 }

@@ -34,4 +34,5 @@ type Work struct {
 	// FinishedFor is set if the work only has to land. It is a hash of the task that the command was given.
 	FinishedFor string `json:"finished_for,omitempty"`
 	Postponed   int    `json:"postponed,omitempty"` // how often it has been put off
+	Attached    string `json:"attached,omitempty"`  // a hash of its attachments, which wait in the item's offer
 }

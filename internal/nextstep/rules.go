@@ -33,7 +33,7 @@ const (
 // rules is a constant: the first rule that matches decides the step.
 var rules = []rule{
 	// Attachments. Where a rule has no sentence, the node knows the cause and words the cure.
-	{after: "store_unavailable", when: field("full", "not_shared", "wrong_store"), step: "ask_operator", tool: askUser},
+	{after: "store_unavailable", when: field("full", "no_store", "not_shared", "wrong_store"), step: "ask_operator", tool: askUser},
 	{after: "store_unavailable", step: "retry", tool: "Only attached files are affected. Do other work first, or wait $seconds s and " + again},
 	{after: "attachment_lost", step: "ask_operator", tool: askUser},
 	{after: "limit_attachments", step: "make_room", tool: askUser},

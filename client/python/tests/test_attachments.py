@@ -6,7 +6,7 @@ import subprocess
 import sys
 import threading
 import tracemalloc
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
 import pytest
@@ -306,6 +306,59 @@ def test_outputs_wait_for_room_on_the_board(relay, configure):
         (leases[0].output_dir / "out").write_bytes(os.urandom(100))
         assert all(relay.board.finish_batch(leases, [1]))
     assert names(rows(relay.board)["a"]) == ["out"]
+
+
+@pytest.mark.parametrize("size", [11, MIB])
+def test_an_output_that_no_purge_makes_room_for_parks_its_item(board, configure, monkeypatch, size):
+    monkeypatch.setattr(_workspace, "LEAST_PATIENCE", 0)
+    configure("max_board_attachment_bytes=10")
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Error, match="too_large"), board.claim("claims/a") as lease:
+        (lease.output_dir / "out").write_bytes(bytes(size))
+        lease.complete()
+    assert rows(board)["a"].status == "parked"
+
+
+def test_a_cluster_without_a_store_parks_items_with_outputs(binary, tmp_path):
+    def job(lease):
+        (lease.output_dir / "out").write_bytes(b"new")
+        if lease.input == "itself":
+            lease.complete()
+
+    with Cluster(binary, tmp_path, secure=False, flags=("--attachments=",)) as cluster, cluster.operator() as board:
+        board.post_all(Item(f"claims/{way}", way) for way in ("returns", "itself"))
+        with pytest.raises(raftboard.Stuck):
+            board.work("claims/*", job, until_empty=True)
+        assert [row.status == "parked" for row in rows(board).values()] == [True, True]
+
+
+def test_an_output_beyond_the_memory_budget_uses_no_attempt(binary, tmp_path, monkeypatch):
+    def job(lease):
+        stop.set()
+        node.command("node", "settings", "memory_budget=2MiB")
+        (lease.output_dir / "out").write_bytes(b"new")
+        lease.complete()
+
+    monkeypatch.setattr(_workspace, "LEAST_PATIENCE", 0)
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
+        board.post_all(Item(f"claims/{n}", "x" * 500_000) for n in range(6))
+        stop = threading.Event()
+        assert board.work("claims/*", job, stop=stop).postponed == 1
+
+
+def test_a_job_may_remove_its_output_directory(board):
+    board.post("claims/a", 1)
+    assert board.work("claims/*", lambda lease: lease.output_dir.rmdir(), until_empty=True, max_attempts=1).done == 1
+
+
+def test_an_upload_outlasts_a_piece_that_the_store_refuses(node, relay, file):
+    def break_once(name, done, size):
+        if done < size:
+            outage.enter_context(broken(*(node.folder / "attachments").glob("*/parts")))
+
+    with ExitStack() as outage:
+        relay.on_answer = lambda request: outage.close() or True
+        assert relay.board.upload([file("a", os.urandom(300 << 10))], progress=break_once)
 
 
 def test_a_full_disk_uses_no_attempt(board, work):

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
-from ._causes import Permanent, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
+from ._causes import RetryAfter, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import ChainedClaim, Claim, Hold
@@ -115,6 +115,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
     async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
         """End the attempts whose files do not come, and return the others."""
         failed: dict[AsyncLease, Exception] = {}
+        late_at = now() + (leases[0]._held.limit_at - now()) / 10
         outage = None  # The batch waits for a store only once.
         for lease in (lease for lease in leases if lease._may_have_files):
             try:
@@ -126,6 +127,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 failed[lease], outage = error, error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)
+        if failed and now() > late_at:  # The others do better in a new batch.
+            failed = dict.fromkeys(leases, RetryAfter(0, "the files of another item took the batch's time")) | failed
         if failed:
             await self._finish(claim, list(failed), list(failed.values()), shared=False)
         return tuple(lease for lease in leases if lease not in failed)
@@ -179,7 +182,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 continue  # Its files must not hold up the other results.
             if not (hold.ended or hold.halt() or (lease.lost and isinstance(outcome, BaseException))):
                 with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
-                    park = self._is_last(lease) or (isinstance(outcome, Permanent) and not shared)
+                    park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
                     endings.append(Ending.of(hold, outcome, retry_after=self.retry_after, park=park))
         errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
         for part in in_parts(endings):

@@ -50,10 +50,18 @@ class NoRoomOnDisk(RetryAfter):
         super().__init__(FILES_RETRY_AFTER, f"{cause}: make room for the job's files, or set TMPDIR to another disk")
 
 
+def needs_setup(error: Error) -> bool:
+    """Whether the cluster is not set up for files. A job that was postponed for that would run for ever."""
+    return error.code == "not_active" or (error.code == "store_unavailable" and error.json.get("field") == "no_store")
+
+
 def holds_up_files(cause: object) -> bool:
     """Whether files cannot move for a reason that is no fault of their item."""
-    of_store = isinstance(cause, Error) and cause.code in ("store_unavailable", "limit_attachments")
-    return of_store or isinstance(cause, NoRoomOnDisk)
+    if not isinstance(cause, Error):
+        return isinstance(cause, NoRoomOnDisk)
+    if cause.code == "limit_board_bytes":
+        return cause._of_upload
+    return cause.code in ("store_unavailable", "limit_attachments") and not needs_setup(cause)
 
 
 def describe(cause: BaseException) -> str:

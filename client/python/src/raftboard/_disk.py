@@ -70,7 +70,7 @@ def find(attach: Attach, outputs: Path | None = None) -> Found:
         raise TypeError(f"the files to attach are a list: write [{attach!r}]")
 
     def each() -> Iterator[LocalFile | Attachment]:
-        if outputs:
+        if outputs and os.path.lexists(outputs):  # A job may remove it.
             yield from _walk(str(outputs), "", outputs.lstat())
         for given in attach:
             if isinstance(given, Attachment):

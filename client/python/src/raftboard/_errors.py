@@ -18,6 +18,7 @@ class Error(Exception):
         self.json = problem
         self.code: str = problem.get("code") or problem.get("outcome", "")
         self.message: str = problem.get("message") or problem.get("text", "")  # a refused tool has only text
+        self._of_upload = False
         self.hint: str = problem.get("hint", "")
 
     @classmethod

@@ -88,6 +88,7 @@ class Hold:
         self.halted: Future[None] = Future()  # The board has said that the job must stop.
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
+        self.unfit_files: Error | None = None  # A refusal of its outputs that every attempt would meet.
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = self.adopted = False
@@ -120,6 +121,10 @@ class Hold:
     def settled(self) -> bool:
         """Whether this client knows that the lease has left its loop."""
         return self.ended not in ("", "detached")
+
+    def is_hopeless(self, cause: object, shared: bool = False) -> bool:
+        """Whether this parks the item. A `shared` error has ended a whole batch, and may be that of another item."""
+        return (isinstance(cause, Permanent) and not shared) or (cause is not None and cause is self.unfit_files)
 
     def log_cause(self, cause: BaseException) -> None:
         """A key that serves as a lock gets no log unless its holder writes one."""
@@ -319,7 +324,8 @@ class Claim:
                 losses = (hold.loss() for hold in self.holds if not (hold.ended_elsewhere or hold.reported))
                 loss = next(filter(None, losses), None)
                 closing = self.session.clean_up(self.close(cause))
-                if not isinstance(cause, GeneratorExit | Unavailable) or postponement(cause):
+                unreachable = isinstance(cause, Unavailable) and cause.code != "store_unavailable"
+                if not (unreachable or isinstance(cause, GeneratorExit)):
                     hurried = loss or (cause and postponement(cause) is None)
                     await run(linger(closing, PARTING_TIME if hurried else self.session.config.timeout))
                 if self._refused_delay:  # The caller would otherwise believe that the item waits.
@@ -423,7 +429,7 @@ class Claim:
             return release_later(grant["lease"], delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
-        if self.delivered and isinstance(cause, Permanent) and is_posted(grant):
+        if self.delivered and cause is not None and hold.is_hopeless(cause) and is_posted(grant):
             return post(f"{path}/fail", reason=failure_reason(hold, cause), park=True)
         if self.delivered and cause is not None and not is_interruption(cause):
             return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
@@ -576,7 +582,8 @@ class BorrowedClaim(Claim):
         await self.holds[0].renew()  # This proves that the lease lives.
 
     async def _settle(self, cause: BaseException | None) -> None:
-        if postponement(cause) is not None:  # The exception would otherwise fail the attempt by the exit status.
+        # The exception would otherwise only fail the attempt, by the exit status.
+        if postponement(cause) is not None or any(cause and cause is hold.unfit_files for hold in self.holds):
             return await super()._settle(cause)
         for hold in self.holds:
             await hold.stop()

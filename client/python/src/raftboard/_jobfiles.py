@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from ._causes import NoRoomOnDisk, holds_up_files
+from ._causes import NoRoomOnDisk, holds_up_files, needs_setup
 from ._disk import NEEDS_DIR, Attach
 from ._engine import Runner, backoff, first, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
@@ -53,6 +53,9 @@ class JobTransfer(Transfer):
             try:
                 answer = await super()._send(request)
             except Error as error:
+                error._of_upload = request.method == "POST"
+                if error._of_upload and needs_setup(error):
+                    raise
                 if not isinstance(error, Unavailable | RateLimited) and not holds_up_files(error):
                     raise
                 patience.failing_since = patience.failing_since or now()
@@ -106,8 +109,8 @@ async def store_outputs(hold: Hold, run: Runner, attach: Attach = (), progress: 
     try:
         files = await transfer.attach(attach, space.outputs)
     except Error as error:
-        if error.code == "too_large" and error.json.get("field") != "proxy":
-            hold.oversized = error
+        if needs_setup(error) or (error.code == "too_large" and error.json.get("field") != "proxy"):
+            hold.unfit_files = error
         raise
     return {"attachments": references(files)} if files else {}
 

@@ -297,7 +297,7 @@ class Call:
     async def _try_nodes(self) -> Object:
         session, tries, timeouts = self.session, 0, 0
         answer: Object = {}
-        without_store: set[Node] = set()
+        without_store: dict[Node, Object] = {}
         while now() < self.deadline and not self._misconfigured():
             node, token = session.nodes[0], session.token
             rounds, position = divmod(tries, len(session.nodes))
@@ -327,9 +327,9 @@ class Call:
                 elif code in ("unavailable", "read_timeout", "slow_reader"):
                     session.move_on(node)
                 elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
-                    without_store.add(node)
-                    if len(without_store) == len(session.nodes):
-                        return answer
+                    without_store[node] = answer
+                    if len(without_store) == len(session.nodes):  # The cluster has no store only if all say so.
+                        return min(without_store.values(), key=lambda said: said.get("field") == "no_store")
                     session.move_on(node)
                 elif self.in_doubt and (code in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"):
                     break

@@ -3,6 +3,7 @@
 These coroutines run in the caller's thread, where neither a slow disk nor a callback can hold up a renewal.
 """
 
+import asyncio
 import hashlib
 import os
 import secrets
@@ -12,7 +13,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from ._disk import Attach, Found, LocalFile, find, has_content, make_room
-from ._engine import Runner, now
+from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound, needs_new_node
 from ._records import Attachment, Object
 from ._session import MAX_BODY_BYTES, Request, Session, get
@@ -24,7 +25,9 @@ FIRST_PIECE = 256 << 10
 PIECE_TIME = 2.0
 STORE_TIME = 30.0  # How long a living node may wait for its store.
 UPLOAD_STARTS = 3
-DEFAULT_ITEM_BYTES = 20 << 30  # As in fsm/state/limits.go.
+PIECE_REPEATS = 3
+REPEAT_TIME = 10.0  # Less than a node waits for a store that hangs.
+DEFAULT_LIMITS = {"max_item_attachment_bytes": 20 << 30, "max_board_attachment_bytes": 1 << 40}  # As in fsm/pb.
 
 
 def references(files: Iterable[Attachment]) -> list[Object]:
@@ -43,8 +46,18 @@ class Transfer:
         return await self._run(self._send(request))
 
     async def _send(self, request: Request) -> Object:
-        with needs_new_node("0.4.0", "feature level 4"):
-            return await self._session.send(request)
+        """A node keeps no copy of a piece, so it cannot repeat one that its store has refused."""
+        until, failures = now() + REPEAT_TIME, 0
+        repeats = (PIECE_REPEATS if request.piece[0] else 1) if request.body and request.piece else 0
+        while True:
+            try:
+                with needs_new_node("0.4.0", "feature level 4"):
+                    return await self._session.send(request)
+            except Error as error:
+                if error.json.get("field") != "down" or failures == repeats or now() > until:
+                    raise
+            failures += 1
+            await asyncio.sleep(backoff(failures + 1))
 
     def _piece_size(self, method: str) -> int:
         return self._session.piece_sizes.get(method, FIRST_PIECE)
@@ -62,21 +75,29 @@ class Transfer:
     async def attach(self, attach: Attach, outputs: Path | None = None) -> list[Attachment]:
         found = await self._run.compute(find, attach, outputs)
         await self.check_limits([found])
-        return await self.upload(found)
+        try:
+            return await self.upload(found)
+        except Error as error:
+            if error.code == "limit_attachments":  # Small files were not checked, and may never fit.
+                await self._check_totals([found])
+            raise
 
     async def check_limits(self, versions: Sequence[Found]) -> None:
         """Refuse what is too large before any of it is sent."""
         local = [file for found in versions for file in found if isinstance(file, LocalFile)]
         if len(versions) < 2 and sum(file.size for file in local) <= LEAST_PIECE:  # Asking would take longer.
             return
+        await self._check_totals(versions)
         if local:
             await self.send(_upload_request(max(local, key=lambda file: file.size), 0, b"", ""))
+
+    async def _check_totals(self, versions: Sequence[Found]) -> None:
         board = await self.send(get(f"/v1/boards/{self._session.config.board}"))
-        limit = board.get("max_item_attachment_bytes") or DEFAULT_ITEM_BYTES
+        limit, setting = min((board.get(name) or default, name) for name, default in DEFAULT_LIMITS.items())
         for found in versions:
             if (size := sum(file.size for file in found)) > limit:
                 message = f"{found[0].name!r} and the files beside it have {size} bytes, and the limit is {limit}"
-                hint = "attach less, or raise max_item_attachment_bytes with `raftboard board settings`"
+                hint = f"attach less, or raise {setting} with `raftboard board settings`"
                 raise Error.make("too_large", message, hint, got=size, limit=limit)
 
     async def upload(self, found: Found) -> list[Attachment]:

@@ -12,7 +12,6 @@ from itertools import chain, count
 from typing import Any, Generic, Protocol, TypeVar
 
 from ._causes import (
-    Permanent,
     StopWork,
     holds_up_files,
     is_clean_exit,
@@ -329,13 +328,12 @@ class BaseWorker(ABC, Generic[C]):
             if not lease._held.ended_elsewhere:
                 raise
         except Error as error:
-            if lease._held.workspace.sent and (error.code == "not_active" or error.json.get("field") == "not_shared"):
-                # No waiting gives this cluster a store, so the job would run again for ever.
-                return await self._fail(lease, Permanent(f"its files cannot be stored: {error}"))
+            if error.code == "limit_board_bytes" and self.until_empty:
+                raise
             if (delay := postponement(error)) is not None:
                 lease._held.keep_cause(error)
                 return await self._postpone(lease, delay, error)
-            if passes(error) or error.code == "limit_board_bytes":
+            if error is not lease._held.unfit_files and (passes(error) or error.code == "limit_board_bytes"):
                 raise
             await self._fail(lease, error)
 
@@ -381,7 +379,7 @@ class BaseWorker(ABC, Generic[C]):
         if lease._held.ended:
             return
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
-        if oversized or (isinstance(error, Permanent) and not shared):
+        if oversized or lease._held.is_hopeless(error, shared):
             try:
                 await send(park=True)
                 if oversized:
@@ -398,7 +396,7 @@ class BaseWorker(ABC, Generic[C]):
 
     def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
         log.warning("attempt %d at %s failed", lease.attempt, lease.key, exc_info=error)
-        endless = not (self.max_attempts or isinstance(error, Permanent) or error is lease._held.oversized)
+        endless = not (self.max_attempts or lease._held.is_hopeless(error) or error is lease._held.oversized)
         if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
             self._warned = True
             log.warning(

@@ -9,7 +9,9 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 )
 
 // outputs uploads the files in RAFTBOARD_OUT for bb_finish. Hosts cut a call after about a minute, so an upload
@@ -48,7 +50,7 @@ func (o *outputs) upload(ctx context.Context, b *client.Board) ([]*boardpb.Attac
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case got := <-o.pending:
-		if o.pending = nil; job.CannotAttach(got.err) { // unwrapped, because the advice for an outage does not apply
+		if o.pending = nil; errcode.NeedsSetup(transfer.RefusalIn(got.err)) { // unwrapped, because the advice for an outage does not apply
 			return nil, fmt.Errorf("this cluster takes no files, so remove them or park the item: %v", got.err)
 		}
 		return got.files, got.err

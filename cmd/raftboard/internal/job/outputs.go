@@ -5,8 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"raftboard/client"
 )
 
 // HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.
@@ -41,11 +39,4 @@ func ListFiles(dir string) (files []File) {
 		return nil
 	})
 	return files
-}
-
-// CannotAttach tells that the cluster is not set up for files. Unlike an outage, that does not pass, so a command
-// whose item was postponed for it would run for ever.
-func CannotAttach(err error) bool {
-	refused, is := errors.AsType[*client.Error](err)
-	return errors.Is(err, client.ErrNotActive) || is && errors.Is(err, client.ErrStoreUnavailable) && refused.Result.GetField() == "not_shared"
 }

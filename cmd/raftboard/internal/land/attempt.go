@@ -51,6 +51,9 @@ type attempt struct {
 	// The candidate is the work on top of checkedOn. It has passed the check.
 	candidate, checkedOn string
 	inDoubt              bool // a completion got no answer
+
+	inherited    []*boardpb.Attachment // of the earlier work
+	clearedOffer bool                  // by beginning a new review
 }
 
 // mendable is a failure after which the next attempt goes on with the work.
@@ -72,6 +75,7 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	}
 	ctx = context.WithoutCancel(ctx)
 	if err != nil {
+		a.passOnFiles(ctx)
 		if unsaved := a.saveOwn(ctx); unsaved != nil {
 			b.warn(ctx, unsaved)
 			return err
@@ -99,7 +103,7 @@ func (a *attempt) work(ctx context.Context) error {
 	if from := a.note.From; from != nil && from.FinishedFor != "" {
 		err = a.takeOver(ctx, from.Commit, item.Review.Offer)
 	} else {
-		err = a.runCommand(ctx)
+		err = a.runCommand(ctx, item.GetReview().GetOffer())
 	}
 	if err != nil {
 		return err
@@ -114,7 +118,7 @@ func (a *attempt) work(ctx context.Context) error {
 }
 
 // runCommand ends with the work committed and the result at hand, with its files stored.
-func (a *attempt) runCommand(ctx context.Context) error {
+func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.Offer) error {
 	conflicts, err := a.prepare(ctx)
 	if err != nil && ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil { // a mistake in the flags is more likely than bad luck
 		return fmt.Errorf("%w: %w", job.ErrNotStarted, err)
@@ -126,7 +130,8 @@ func (a *attempt) runCommand(ctx context.Context) error {
 	if err := a.beginReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN); err != nil {
 		return err
 	}
-	a.tree.InUse = true
+	a.tree.InUse, a.clearedOffer = true, true
+	rules := a.rules(conflicts) + a.inheritFiles(ctx, earlier)
 	if err := a.tree.writeRecord(); err != nil {
 		return a.putOff(ctx, err)
 	}
@@ -134,7 +139,7 @@ func (a *attempt) runCommand(ctx context.Context) error {
 	place := a.place()
 	const namedInEnv = 200
 	place.Env = append(place.Env, "RAFTBOARD_CONFLICTS="+strings.Join(conflicts[:min(len(conflicts), namedInEnv)], "\n"))
-	place.Rules = a.rules(conflicts)
+	place.Rules = rules
 	limited, cancel := a.limited(ctx)
 	result, ended := a.Run(limited, place)
 	cancel()
@@ -152,8 +157,9 @@ func (a *attempt) runCommand(ctx context.Context) error {
 	}
 	limited, cancel = a.limited(ctx) // for the hooks
 	defer cancel()
-	if err = a.commit(limited); err == nil { // before the line, where an upload would hold up the others
-		a.done.Attachments, err = a.Files(ctx, item.GetReview().GetOffer())
+	err = a.commit(limited)
+	if _, goesOn := errors.AsType[mendable](err); goesOn || err == nil { // before the line, where an upload would hold up the others
+		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer()), err)
 	}
 	return err
 }

@@ -290,9 +290,8 @@ func (a *attempt) blamePush(ctx context.Context, refused error) error {
 // handOver postpones an item whose work is finished. Its next claimant only has to land it.
 func (a *attempt) handOver(ctx context.Context, problem error) error {
 	if !a.offered {
-		offer := &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.id.Key, Generation: a.id.Generation,
-			Result: a.done.Result, Attachments: a.done.Attachments}}}
-		if err := a.insist(ctx, func() error { return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{offer})) }); err != nil {
+		op := &boardpb.Complete{Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.done.Attachments}
+		if err := a.insist(ctx, func() error { return a.offer(ctx, op) }); err != nil {
 			return err
 		}
 	}
@@ -301,6 +300,12 @@ func (a *attempt) handOver(ctx context.Context, problem error) error {
 		a.note.Next.Postponed += a.note.From.Postponed
 	}
 	return client.RetryAfter(pause(a.note.Next.Postponed, 2*time.Minute), problem)
+}
+
+// offer needs a review that has begun, or it would complete the item.
+func (a *attempt) offer(ctx context.Context, op *boardpb.Complete) error {
+	op.Key, op.Generation = a.id.Key, a.id.Generation
+	return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Complete{Complete: op}}}))
 }
 
 // complete is the one step that decides. The commit is "" if the item changes no file.

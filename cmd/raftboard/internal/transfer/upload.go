@@ -14,10 +14,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/errcode"
 )
 
 // Uploader sends files a few at a time, in the order in which they were added, and each of them once.
@@ -32,6 +34,7 @@ type Uploader struct {
 	known    map[uploadID]*Upload
 	warned   sync.Once
 	refused  atomic.Bool // some file has had to wait
+	tight    bool        // even a copy takes room while it is sent, so the files go one by one
 }
 
 type uploadID struct {
@@ -75,6 +78,7 @@ func (u *Uploader) CheckSizes(files []File, kept ...*boardpb.Attachment) error {
 }
 
 // CheckRoom refuses a queue of which the board would take only a part. The node refuses a single file in time.
+// Nobody may ask which content is stored, so it only warns if that decides, as when a broken post is repeated.
 func (u *Uploader) CheckRoom(ctx context.Context) error {
 	if u.files < 2 || u.Patience > 0 {
 		return nil
@@ -84,12 +88,41 @@ func (u *Uploader) CheckRoom(ctx context.Context) error {
 		return cli.Refused(err)
 	}
 	limit := cmp.Or(u.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes)
-	if left := limit - min(limit, stats.GetAttachmentBytes()); uint64(u.total) > left {
+	left := limit - min(limit, stats.GetAttachmentBytes())
+	if uint64(u.total) <= left {
+		return nil
+	}
+	if slices.ContainsFunc(u.queue, func(one *Upload) bool { return !one.onlyHash && one.Size > left }) || u.contentExceeds(ctx, limit) {
 		return cli.Refusal(boardpb.Code_CODE_LIMIT_ATTACHMENTS,
 			fmt.Sprintf("%s do not fit, because the board has room for at most %s; nothing was sent", u.Sum(), render.Bytes(left)),
 			u.console.Hint("remove finished items with {purge-done PATTERN}, or an operator raises the limit with {board-settings max_board_attachment_bytes=SIZE}"))
 	}
-	return nil
+	u.console.Warn("warning: the board has room for %s, so %s fit only if enough of them are copies or are stored already", render.Bytes(left), u.Sum())
+	u.tight = true
+	return ctx.Err()
+}
+
+// contentExceeds counts equal files once. It reads only those that have the size of another.
+func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
+	ofSize, seen, total := map[uint64]int{}, map[string]bool{}, uint64(u.total)
+	for _, one := range u.queue {
+		ofSize[one.Size]++
+	}
+	for _, one := range u.queue {
+		if total <= limit || ctx.Err() != nil {
+			return false
+		}
+		if one.onlyHash || ofSize[one.Size] == 1 {
+			continue
+		}
+		if file, err := one.hash(); err == nil { // otherwise its upload says what is wrong
+			if seen[file.Sha256] {
+				total -= one.Size
+			}
+			seen[file.Sha256] = true
+		}
+	}
+	return total > limit
 }
 
 // Add queues files, before Start. With onlyHash they are not sent, and so get no ticket.
@@ -112,7 +145,9 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := concurrent.Start(func() error {
 		group, healthy := errgroup.WithContext(ctx)
-		group.SetLimit(AtOnce)
+		if group.SetLimit(AtOnce); u.tight {
+			group.SetLimit(1)
+		}
 		for n, one := range u.queue {
 			if u.refused.Swap(false) { // later files would take the room that it waits for
 				_, _ = Await(u.queue[:n])
@@ -155,7 +190,7 @@ func (u *Uploader) send(ctx context.Context, f File) (*boardpb.Attachment, error
 		if more, _ := in.ReadAt(make([]byte, 1), before.Size()); err == nil && more > 0 {
 			return nil, fmt.Errorf("%q is longer than its size said; attach a copy of it, to which nothing writes", f.Path)
 		}
-		if !CannotStore(err) || time.Until(deadline) <= 0 {
+		if !errcode.HoldsUpFiles(RefusalIn(err)) || time.Until(deadline) <= 0 {
 			return stored, err
 		}
 		u.refused.Store(true)
@@ -169,9 +204,12 @@ func (u *Uploader) send(ctx context.Context, f File) (*boardpb.Attachment, error
 	}
 }
 
-// CannotStore tells whether an upload has failed for a reason that passes, and that is no fault of the file.
-func CannotStore(err error) bool {
-	return errors.Is(err, client.ErrStoreUnavailable) || errors.Is(err, client.ErrLimitAttachments)
+// RefusalIn returns what a node or this program has refused a transfer with, or nil.
+func RefusalIn(err error) *boardpb.Result {
+	if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is {
+		return refused.Result
+	}
+	return nil
 }
 
 // Arrived tells whether Await would succeed at once.

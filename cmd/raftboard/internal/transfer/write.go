@@ -1,8 +1,10 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"raftboard/client"
@@ -42,6 +44,10 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	uploads := u.Add(w.Files, false)
 	if err := u.CheckSizes(w.Files, w.Kept...); err != nil {
 		return nil, err
+	}
+	if limit := cmp.Or(u.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes); w.Patience > 0 && u.contentExceeds(ctx, limit) { // it would wait in vain
+		return nil, cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the files together have %d bytes, and the limit of the whole board is %d", u.total, limit),
+			console.Hint("attach less, or an operator raises the limit with {board-settings max_board_attachment_bytes=SIZE}"))
 	}
 	if err := checkKey(ctx, b, w.Key); err != nil {
 		return nil, err

@@ -10,10 +10,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/errcode"
 )
 
 // subdirOf names the directories of an item within those of its batch. A key would not do, because one can lie below another.
@@ -40,7 +43,7 @@ func (w *workRun) moveEach(ctx context.Context, items []*client.ItemResult, move
 		defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })()
 		if err := outage.Load(); err != nil && item.Err == nil {
 			item.Err = *err
-		} else if item.Err = move(moving, item); errors.Is(item.Err, client.ErrStoreUnavailable) || errors.Is(item.Err, client.ErrLimitAttachments) {
+		} else if item.Err = move(moving, item); errcode.HoldsUpFiles(transfer.RefusalIn(item.Err)) {
 			outage.Store(&item.Err)
 		}
 		return nil
@@ -55,42 +58,56 @@ func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []clie
 			items = append(items, &results[i])
 		}
 	}
+	began := time.Now()
+	var failed atomic.Bool
+	// Once a failed transfer has taken much of the time, the other items do better in a new batch.
+	late := func() bool { return w.timeLimit > 0 && failed.Load() && time.Since(began) > w.timeLimit/10 }
+	postponed := client.RetryAfter(0, errors.New("the files of another item took the time of the batch"))
 	w.moveEach(ctx, items, func(ctx context.Context, item *client.ItemResult) error {
+		if late() {
+			return postponed
+		}
+		if w.timeLimit > 0 { // the download must know this limit, which is earlier than that of the lease
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithDeadlineCause(ctx, began.Add(w.timeLimit), fmt.Errorf("%w of %v", client.ErrTimeLimit, w.timeLimit))
+			defer cancel()
+		}
 		f := w.filesInBatch(dirs, item.Lease)
 		if err := cmp.Or(os.Mkdir(f.in, 0o700), os.Mkdir(f.out, 0o700)); err != nil {
 			f.noDirs = cmp.Or(f.noDirs, fmt.Errorf("%w: %w", job.ErrNoDirs, err))
 		}
-		return f.fetch(ctx)
+		err := f.fetch(ctx)
+		failed.CompareAndSwap(false, err != nil)
+		return err
 	})
+	if late() {
+		for i := range results {
+			results[i].Err = cmp.Or(results[i].Err, postponed)
+		}
+	}
 }
 
 // storeBatch uploads the outputs. If there are any, it completes each item as soon as it can, or a slow upload would
 // hold up the others and could take them past the time limit.
 func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
-	has, replaced := job.HasOutputs(dirs.Out())
-	if !has && replaced == nil {
+	has, unfit := job.HasOutputs(dirs.Out())
+	if has {
+		unfit = checkStrays(dirs.Out(), results)
+	} else if unfit == nil {
 		return
 	}
+	if unfit != nil { // an item that the command has completed itself can no longer fail
+		w.filesOf(dirs, results[0].Lease).warn("%v", unfit)
+	}
 	var plain, withFiles []*client.ItemResult
-	owned := map[string]bool{}
 	for i := range results {
-		item := &results[i]
-		owned[subdirOf(item.Lease)] = true
-		if replaced != nil {
-			item.Err = cmp.Or(item.Err, replaced)
+		if item := &results[i]; unfit != nil {
+			item.Err = cmp.Or(item.Err, unfit)
 		} else if has, err := job.HasOutputs(w.filesInBatch(dirs, item.Lease).out); has || err != nil {
 			withFiles = append(withFiles, item)
 		} else if item.Err == nil {
 			plain = append(plain, item)
 		}
-	}
-	strays := slices.DeleteFunc(job.ListFiles(dirs.Out()), func(file job.File) bool {
-		subdir, _, _ := strings.Cut(file.Name, "/")
-		return owned[subdir]
-	})
-	if len(strays) > 0 {
-		w.filesOf(dirs, results[0].Lease).warn(`these files belong to no item, and were not attached: %s. `+
-			`Put an item's files into $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line`, fileNames(strays))
 	}
 	if len(withFiles) == 0 {
 		return
@@ -107,4 +124,20 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 		item.Done.Attachments, item.Err = w.filesInBatch(dirs, item.Lease).store(ctx, item.Err)
 		return complete(item)
 	})
+}
+
+// checkStrays refuses files outside the directories of the items. Any of the results may be incomplete without them.
+func checkStrays(out string, results []client.ItemResult) error {
+	owned := map[string]bool{}
+	for _, item := range results {
+		owned[subdirOf(item.Lease)] = true
+	}
+	strays := slices.DeleteFunc(job.ListFiles(out), func(file job.File) bool {
+		subdir, _, _ := strings.Cut(file.Name, "/")
+		return owned[subdir]
+	})
+	if len(strays) == 0 {
+		return nil
+	}
+	return fmt.Errorf(`put an item's files into $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line; these belong to no item: %s`, fileNames(strays))
 }

@@ -3,6 +3,7 @@ package work
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"raftboard/client"
@@ -10,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 )
 
 // complete attaches the files of the paths to the result. A job that completes its own item also attaches its
@@ -40,7 +42,14 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	if err == nil {
 		return a.lease(ctx, "completed", op.Key, cmd)
 	}
-	if inJob && transfer.CannotStore(err) { // otherwise the job's exit code would cost the item an attempt
+	switch refused := transfer.RefusalIn(err); {
+	case inJob && errcode.RulesOutFiles(refused):
+		park := &boardpb.Fail{Key: op.Key, Generation: op.Generation, Park: true, Reason: fmt.Sprintf("its files cannot be stored: %.240s", refused.Message)}
+		if _, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}}); err != nil {
+			return err
+		}
+		a.console.WarnOfLoss("parked %s, because another attempt could not store its files either", op.Key)
+	case inJob && errcode.HoldsUpFiles(refused): // otherwise the job's exit code would cost the item an attempt
 		release := &boardpb.Release{Key: op.Key, Generation: op.Generation, RetryAfterMs: (30 * time.Second).Milliseconds()}
 		if _, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: release}}); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
@@ -47,7 +48,7 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(err, client.ErrForbidden):
+	case errors.Is(err, client.ErrForbidden) && transfer.RefusalIn(err).GetField() == "withheld":
 		f.warn("the command runs without some files: %v", err)
 		return nil
 	case f.noDirs != nil:
@@ -81,8 +82,6 @@ func (f jobFiles) store(ctx context.Context, ending error) ([]*boardpb.Attachmen
 		return files, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case job.CannotAttach(err):
-		err = client.Permanent(err)
 	}
 	return nil, fmt.Errorf("the files in RAFTBOARD_OUT could not be stored: %w", err)
 }

@@ -308,7 +308,7 @@ func (a *app) completeCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item and store its result",
 		Long: `Nobody can claim a finished item until it is reopened. Inside a command of work or run, KEY
 defaults to the command's item. Its result then also gets the files in $RAFTBOARD_OUT. If the store
-stays unavailable, complete postpones that item and fails.`,
+stays unavailable, complete postpones that item and fails. Files that can never fit park it.`,
 		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
 raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 		Args: keyOrOwnItem,

@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"slices"
+	"os"
 	"time"
 
 	"raftboard/client"
@@ -90,16 +89,11 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	running, stop := w.batchContext(leases)
 	defer stop()
 	w.fetchBatch(running, dirs, results)
-	late := slices.ContainsFunc(results, func(item client.ItemResult) bool { return errors.Is(item.Err, client.ErrTimeLimit) })
 	var lines bytes.Buffer
 	var given []*client.ItemResult
 	var keys []string
 	for i := range results {
-		switch item := &results[i]; {
-		case item.Err != nil:
-		case late:
-			item.Err = client.RetryAfter(0, errors.New("the files of another item took all the time of the batch"))
-		default:
+		if item := &results[i]; item.Err == nil {
 			if item.Err = w.writeItem(running, &lines, dirs, item.Lease); item.Err == nil {
 				given, keys = append(given, item), append(keys, item.Lease.Key())
 			}
@@ -177,7 +171,8 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, dirs *job.Dir
 		line.Needs = append(line.Needs, needField{need.GetKey(), need.GetResultRef()})
 	}
 	if lease.HasAttachments() {
-		if files := w.filesInBatch(dirs, lease); len(job.ListFiles(files.in)) > 0 {
+		files := w.filesInBatch(dirs, lease)
+		if _, err := os.Stat(files.out); err == nil {
 			line.InDir, line.OutDir = files.in, files.out
 		}
 	}

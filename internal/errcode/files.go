@@ -1,0 +1,20 @@
+package errcode
+
+import boardpb "raftboard/fsm/pb"
+
+// NeedsSetup tells that a transfer was refused because the cluster is not set up for files. Unlike an outage, that does
+// not pass, so a job whose item was postponed for it would run for ever.
+func NeedsSetup(r *boardpb.Result) bool {
+	return r.GetCode() == boardpb.Code_CODE_NOT_ACTIVE || r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && r.Field == "no_store"
+}
+
+// HoldsUpFiles tells that a transfer was refused for a reason that passes, and that is no fault of the file.
+func HoldsUpFiles(r *boardpb.Result) bool {
+	code := r.GetCode()
+	return code == boardpb.Code_CODE_STORE_UNAVAILABLE && !NeedsSetup(r) || code == boardpb.Code_CODE_LIMIT_ATTACHMENTS || code == boardpb.Code_CODE_LIMIT_BOARD_BYTES
+}
+
+// RulesOutFiles tells that an upload would be refused again, however often its job ran.
+func RulesOutFiles(r *boardpb.Result) bool {
+	return r.GetCode() == boardpb.Code_CODE_TOO_LARGE || NeedsSetup(r)
+}
