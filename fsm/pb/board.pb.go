@@ -989,7 +989,7 @@ const (
 	Code_CODE_DIGEST_EMPTY           Code = 143
 	Code_CODE_DIGEST_TOO_LARGE       Code = 144
 	Code_CODE_DIGEST_REGRESSED       Code = 145 // it would hide an older digest, and not stand for all of it
-	Code_CODE_STORE_UNAVAILABLE      Code = 150 // of attachments; field is down, full, not_shared or wrong_store
+	Code_CODE_STORE_UNAVAILABLE      Code = 150 // of attachments; field is down, full, no_store, not_shared or wrong_store
 	Code_CODE_ATTACHMENT_LOST        Code = 151 // field is missing or damaged
 	Code_CODE_LIMIT_ATTACHMENTS      Code = 152 // the board has no room for the file
 )

@@ -802,7 +802,7 @@ type AttachmentStoreState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Location      string                 `protobuf:"bytes,1,opt,name=location,proto3" json:"location,omitempty"`      // a directory, or s3://BUCKET/PREFIX
 	Configured    bool                   `protobuf:"varint,2,opt,name=configured,proto3" json:"configured,omitempty"` // false: it is the default, in the data directory
-	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`        // down, full, not_shared or wrong_store; "": none
+	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`        // down, full, no_store, not_shared or wrong_store; "": none
 	Detail        string                 `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`          // the cause and the next step
 	Proof         string                 `protobuf:"bytes,5,opt,name=proof,proto3" json:"proof,omitempty"`            // what the node has written to the store, for the others to find there
 	Files         uint64                 `protobuf:"varint,6,opt,name=files,proto3" json:"files,omitempty"`           // of the cluster, with those in their grace period

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -103,6 +104,19 @@ func TestNodesThatDoNotShareAStoreRefuseFiles(t *testing.T) {
 		f.stores[2] = "" // now that there are files, the next step is still to name the store
 		f.restart(2)
 		f.wantRefusal(f.piece(2, 1, "", []byte("x")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "not_shared")
+	})
+}
+
+func TestACopyOfTheStoreDoesNotPassForIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store := t.TempDir()
+		f := start(t, store, store, store)
+		f.put("facts/a", []byte("a"))
+		f.stores[2] = t.TempDir()
+		noError(os.CopyFS(f.stores[2], os.DirFS(store)))
+		f.restart(2)
+		f.wantRefusal(f.piece(2, 1, "", []byte("b")).Failure, boardpb.Code_CODE_STORE_UNAVAILABLE, "not_shared")
 	})
 }
 

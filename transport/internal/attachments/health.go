@@ -34,16 +34,24 @@ var (
 // health is what a node knows of its store. It is tested only when somebody asks, so an idle cluster sends nothing.
 type health struct {
 	own, shared cachedTest
-	proof       string
-	proved      atomic.Bool // the last probe has written the proof
-	sharers     sync.Map    // the ids of the nodes whose proofs this one has found
+	runID       string
+	started     time.Time
+	proved      atomic.Pointer[proof] // nil unless the last probe has written one
+	sharers     sync.Map              // the ids of the nodes whose proofs this one has found
 	failure     atomic.Pointer[uploadFailure]
+}
+
+// proof is what a probe writes. It differs each time, because a copy of the store has the earlier ones.
+type proof struct {
+	text string // the id of the process and a count of fixed width, so that a later one sorts higher
+	at   time.Time
 }
 
 // uploadFailure is kept because a store that refuses files may still take the few bytes of a probe.
 type uploadFailure struct {
-	err error
-	at  time.Time
+	err   error
+	at    time.Time
+	bytes uint64 // that the cluster had stored. If they change, another node has stored a file or made room
 }
 
 // cachedTest runs a test for one caller at a time, and lets the others share its result.
@@ -140,10 +148,14 @@ func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool,
 
 func (s *Service) probe(ctx context.Context) error {
 	_, err := s.findMarker(ctx, s.node().View())
+	next := &proof{fmt.Sprintf("%s.%020d", s.runID, time.Since(s.started)), time.Now()}
 	if err == nil {
-		err = s.Store.Put(ctx, s.proofName(s.Member.Self.Id), []byte(s.proof))
+		err = s.Store.Put(ctx, s.proofName(s.Member.Self.Id), []byte(next.text))
 	}
-	s.proved.Store(err == nil)
+	if err != nil {
+		next = nil
+	}
+	s.proved.Store(next)
 	if failedBefore := s.own.last() != nil; err != nil && !failedBefore && ctx.Err() == nil {
 		s.Logger.Error("the store cannot be used", "store", s.Store.Location, "error", err)
 	} else if err == nil && failedBefore {
@@ -166,11 +178,13 @@ func memberIDs(view *state.View) (ids []string) {
 }
 
 func (s *Service) askAndCompare(ctx context.Context) error {
-	return s.compare(ctx, s.AskStates(ctx, memberIDs(s.node().View())))
+	uptime := time.Since(s.started)
+	return s.compare(ctx, uptime, s.AskStates(ctx, memberIDs(s.node().View())))
 }
 
 // compare returns nil if a majority of the voters has proved that it sees this store, and no node has shown another.
-func (s *Service) compare(ctx context.Context, nodes []*wirepb.NodeState) error {
+// The uptime is this node's from before it asked the others, or 0 to count no new proof.
+func (s *Service) compare(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState) error {
 	for _, n := range nodes {
 		store := n.Attachments
 		if store != nil && !store.Configured && len(nodes) > 1 {
@@ -183,11 +197,15 @@ func (s *Service) compare(ctx context.Context, nodes []*wirepb.NodeState) error 
 		if err != nil && !errors.Is(err, blob.ErrMissing) {
 			return err
 		}
-		if string(found) != store.Proof {
+		text, ageText, _ := strings.Cut(store.Proof, " ")
+		if runID, _, _ := strings.Cut(text, "."); !strings.HasPrefix(string(found), runID) || string(found) < text {
 			s.sharers.Delete(n.Id)
 			return fmt.Errorf("%w: node %s does not find in %s what node %s wrote to %s", errNotShared, s.Member.Self.Name, s.Store.Location, n.Name, store.Location)
 		}
-		s.sharers.Store(n.Id, true)
+		// A proof from before this node's start may have been copied with the store.
+		if age, err := time.ParseDuration(ageText); err == nil && age < uptime {
+			s.sharers.Store(n.Id, true)
+		}
 	}
 	voters := s.node().Status().Voters
 	var unproved []string
@@ -251,8 +269,14 @@ func (s *Service) InUse() bool {
 	return s.Configured || files > 0 || s.own.last() != nil || s.recentFailure() != nil
 }
 
+func (s *Service) noteFailure(err error) {
+	_, bytes := s.node().View().StoredTotals()
+	s.failure.Store(&uploadFailure{err, time.Now(), bytes})
+}
+
 func (s *Service) recentFailure() error {
-	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureShown {
+	_, bytes := s.node().View().StoredTotals()
+	if f := s.failure.Load(); f != nil && f.bytes == bytes && time.Since(f.at) < failureShown {
 		return f.err
 	}
 	return nil
@@ -272,8 +296,8 @@ func (s *Service) State() *wirepb.AttachmentStoreState {
 	case <-s.own.start():
 	case <-time.After(statusWait):
 	}
-	if s.proved.Load() {
-		shown.Proof = s.proof
+	if p := s.proved.Load(); p != nil {
+		shown.Proof = p.text + " " + time.Since(p.at).String()
 	}
 	apart := s.shared.last()
 	if !errors.Is(apart, errNotShared) {
@@ -309,10 +333,10 @@ func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
 	ctx, cancel := context.WithTimeout(ctx, 3*statusWait)
 	defer cancel()
 	var problem, detail string
-	if err := s.compare(ctx, nodes); errors.Is(err, errNotShared) {
+	if err := s.compare(ctx, 0, nodes); errors.Is(err, errNotShared) {
 		r := s.storeRefusal(err)
 		problem, detail = r.Field, r.Message+"; "+r.Hint
-	} else if err != nil {
+	} else if err != nil && refusalIn(err) == nil {
 		return
 	}
 	for _, n := range nodes {

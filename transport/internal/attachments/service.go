@@ -54,7 +54,7 @@ type Service struct {
 // New returns a service whose background work ends with ctx.
 func New(ctx context.Context, cfg Config) *Service {
 	s := &Service{Config: cfg, transfers: limits.NewGate("transfers of files", maxTransfers)}
-	s.proof = randomID()
+	s.runID, s.started = randomID(), time.Now()
 	s.own.run = func() error { return s.probe(ctx) }
 	s.shared.run = func() error { return s.askAndCompare(ctx) }
 	s.sweeping.run = func() error { return s.sweepOnce(ctx) }

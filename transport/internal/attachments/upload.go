@@ -100,7 +100,7 @@ func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirep
 func (u *upload) run(ctx context.Context, view *state.View, start *wirepb.UploadStart, body io.Reader) error {
 	err := u.s.prepareWrite(ctx, view)
 	if errors.Is(err, errNotShared) && !u.s.Configured { // otherwise the status would not say why workers stall
-		u.s.failure.Store(&uploadFailure{err, time.Now()})
+		u.s.noteFailure(err)
 	}
 	if err == nil && start.Resume != "" {
 		err = u.resume(ctx, view, start.Resume)
@@ -119,7 +119,7 @@ func (u *upload) run(ctx context.Context, view *state.View, start *wirepb.Upload
 	}
 	if err := u.store(ctx, start.Name, body, cmp.Or(start.Length, left)); err != nil {
 		if refusalIn(err) == nil && ctx.Err() == nil {
-			u.s.failure.Store(&uploadFailure{err, time.Now()})
+			u.s.noteFailure(err)
 		}
 		u.cleanUp(ctx, err)
 		return err
