@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -41,7 +42,16 @@ func TestAReleasedWorkerNeitherRunsNorAwaitsAnItemWithFiles(t *testing.T) {
 		worker := exec.CommandContext(ctx, args[0], args[1:]...)
 		worker.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + c.dir, "RAFTBOARD_AS=old", "RAFTBOARD_ENDPOINTS=" + c.addrs[0],
 			"RAFTBOARD_URL=http://" + web, "PYTHONPATH=" + os.Getenv(oldTree) + "/client/python/src"}
-		out, err := worker.CombinedOutput()
+		out := new(bytes.Buffer)
+		worker.Stdout, worker.Stderr = out, out
+		must(t, worker.Start())
+		if oldLevel() == 2 { // 0.2.0 knows no assignees, so it waits for every item that is meant for others
+			c.run(newBinary, "results "+queue+"-plain --wait 30s")
+			cancel()
+			_ = worker.Wait()
+		} else {
+			err = worker.Wait()
+		}
 		cancel()
 		if done := c.run(newBinary, "results "+queue+"-*"); err != nil || !strings.Contains(done, "-plain") || strings.Contains(done, "-files") {
 			t.Errorf("the %s worker ended with %v, and should have done only the plain item:\n%s\n%s", name, err, out, done)

@@ -334,6 +334,7 @@ func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
 	defer cancel()
 	var problem, detail string
 	if err := s.compare(ctx, 0, nodes); errors.Is(err, errNotShared) {
+		s.shared.expire()
 		r := s.storeRefusal(err)
 		problem, detail = r.Field, r.Message+"; "+r.Hint
 	} else if err != nil && refusalIn(err) == nil {
