@@ -97,8 +97,8 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":     {},
 		"fsm/pb":           {},
-		"fsm/state":        {"fsm/pb", "fsm/internal/budget"},
-		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget"},
+		"fsm/state":        {"fsm/pb", "fsm/internal/budget", "internal/attachname"},
+		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/attachname"},
 		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget"},
@@ -143,6 +143,8 @@ func mayImport() map[string][]string {
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
 		"fsm/internal/attempts":        {"fsm/pb", "fsm/state", "internal/logtail"},
+		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
+		"internal/attachname":          {},
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
@@ -207,7 +209,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", "internal/attachname", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

@@ -9,8 +9,12 @@ import (
 	"io"
 	"sync"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	"raftboard/internal/transfer"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -76,12 +80,27 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 	return d.file, nil
 }
 
+// downloadStream receives into two buffers in turn, because the data in one is still being hashed.
+type downloadStream struct {
+	grpc.ClientStream
+	free, inUse []byte
+}
+
+func (s *downloadStream) Recv() (*wirepb.DownloadResponse, error) {
+	m := &wirepb.DownloadResponse{}
+	err := s.RecvMsg(transfer.Piece{Message: m, Field: 4, Data: &m.Data, Buffer: &s.free})
+	if len(m.Data) > 0 {
+		s.free, s.inUse = s.inUse, s.free
+	}
+	return m, err
+}
+
 func (d *download) try(ctx context.Context, g *leg) error {
-	stream, err := g.node.Download(ctx, d.request())
+	stream, err := g.node.Download(ctx, d.request(), grpc.ForceCodecV2(transfer.Codec{CodecV2: encoding.GetCodecV2("proto")}))
 	if err != nil {
 		return g.broken(err)
 	}
-	err = receiveAll(g, stream, func(m *wirepb.DownloadResponse) (bool, error) {
+	err = receiveAll(g, &downloadStream{ClientStream: stream}, func(m *wirepb.DownloadResponse) (bool, error) {
 		g.advanced = g.advanced || len(m.Data) > 0
 		return len(m.Data) > 0, d.take(m)
 	})

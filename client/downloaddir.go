@@ -14,6 +14,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/attachname"
+	"raftboard/internal/platform"
 )
 
 // DownloadAll writes files of a version to dir/below/NAME, several at once. Below is a path with slashes, such as a key, or "".
@@ -55,7 +56,7 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 		return err
 	}
 	defer func() { _ = parent.Remove(partial) }()
-	got, err := b.Download(ctx, ref, file.Name, out, opts)
+	got, err := b.Download(ctx, ref, file.Name, &platform.SteadyWriter{File: out}, opts)
 	if closing := out.Close(); err == nil {
 		err = closing
 	}

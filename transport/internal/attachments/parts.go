@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,12 +28,12 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(1 + partsAtOnce)
 	group.Go(func() error {
-		buffer, last := make([]byte, min(length, blockBytes)), u.received+length
+		buffers, last := make([]byte, 2*min(length, blockBytes)), u.received+length
 		earlier := make(chan struct{}) // closed when all earlier parts are durable
 		close(earlier)
 		var checkpointAt time.Time
 		for u.received < last {
-			w, err := u.writePart(ctx, body, buffer, min(last-u.received, partBytes))
+			w, err := u.writePart(ctx, body, buffers, min(last-u.received, partBytes))
 			if err != nil {
 				return err
 			}
@@ -67,10 +68,13 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 }
 
 // writePart passes bytes on as they come, because a store drops a request that stays silent for long.
-func (u *upload) writePart(ctx context.Context, body io.Reader, buffer []byte, size uint64) (*blob.Writer, error) {
+func (u *upload) writePart(ctx context.Context, body io.Reader, buffers []byte, size uint64) (*blob.Writer, error) {
 	p := part{Name: fmt.Sprintf("%013d-%.16s", u.received, randomID()), Size: size, Blocks: make([]uint32, (size+blockBytes-1)/blockBytes)}
 	w := u.s.Store.Create(ctx, u.at.part(p.Name), int64(size))
-	for at := uint64(0); at < size; {
+	var hashing sync.WaitGroup // the hash costs more than all the rest, so it runs beside the next read
+	defer hashing.Wait()
+	buffer, other := buffers[:len(buffers)/2], buffers[len(buffers)/2:]
+	for at := uint64(0); at < size; buffer, other = other, buffer {
 		if at%(4*blockBytes) == 0 {
 			if err := u.s.spareTheLog(0); err != nil {
 				return nil, err
@@ -89,9 +93,11 @@ func (u *upload) writePart(ctx context.Context, body io.Reader, buffer []byte, s
 		if err := u.report(); err != nil {
 			return nil, err
 		}
-		u.hash.Write(buffer[:n])
 		p.Blocks[at/blockBytes] = blockChecksum(p.Blocks[at/blockBytes], buffer[:n])
 		at += uint64(n)
+		data := buffer[:n]
+		hashing.Wait()
+		hashing.Go(func() { u.hash.Write(data) })
 	}
 	u.parts = append(u.parts, p)
 	return w, nil

@@ -39,7 +39,7 @@ func (d *directory) put(_ context.Context, name string, size int64, data io.Read
 	file := platform.WholeFile{Path: path, Fill: func(f *os.File) error {
 		begun = true
 		d.seen.Store(true)
-		_, err := io.CopyBuffer(struct{ io.Writer }{f}, data, make([]byte, min(size+1, 256<<10)))
+		_, err := io.CopyBuffer(&platform.SteadyWriter{File: f}, data, make([]byte, min(size+1, 256<<10)))
 		return err
 	}}
 	for range 3 { // a removal elsewhere may take the empty directory away again

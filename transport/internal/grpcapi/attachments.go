@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/transfer"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -25,8 +26,8 @@ type AttachmentsFace struct {
 // transferStream ends a transfer whose caller has stalled, so that it does not keep one of the node's places.
 type transferStream struct {
 	grpc.ServerStream
-	stalled context.CancelFunc
-	unread  []byte
+	stalled        context.CancelFunc
+	buffer, unread []byte
 }
 
 func (t *transferStream) inTime(move func(any) error, message any) error {
@@ -38,7 +39,7 @@ func (t *transferStream) inTime(move func(any) error, message any) error {
 func (t *transferStream) Read(into []byte) (int, error) {
 	if len(t.unread) == 0 {
 		var request wirepb.UploadRequest
-		if err := t.inTime(t.RecvMsg, &request); err != nil {
+		if err := t.inTime(t.RecvMsg, transfer.Piece{Message: &request, Field: 2, Data: &request.Data, Buffer: &t.buffer}); err != nil {
 			return 0, err
 		}
 		t.unread = request.Data
