@@ -391,3 +391,9 @@ with raftboard.Board() as board, board.adopt() as lease:
     command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
     subprocess.run(command, env=python_environment, check=True, timeout=120)
     assert (rows(board)["a"].result, names(rows(board)["a"])) == ("itself", ["copy"])
+
+
+def test_an_empty_directory_is_refused(board, tmp_path):
+    (empty := tmp_path / "empty").mkdir()
+    with pytest.raises(ValueError, match="has no files"):
+        board.post("claims/a", 1, attach=[empty])

@@ -49,7 +49,7 @@ func (s *Service) Download(ctx context.Context, actor *boardpb.Actor, request *w
 		}
 		problem := s.noteLost(request.Board, ref, file, err)
 		r := refusal.New(boardpb.Code_CODE_ATTACHMENT_LOST, fmt.Sprintf("the file %q of %s is %s in the store (SHA-256 %s)", file.Name, ref, problem, file.Sha256),
-			"attach the same file to any key, which repairs it; or have an operator bring it back from a copy of the store")
+			"attach the same file to a new key, which repairs it; or have an operator bring it back from a copy of the store")
 		r.Field, r.Key = problem, ref
 		return refuse(r)
 	})

@@ -76,7 +76,11 @@ def find(attach: Attach, outputs: Path | None = None) -> Found:
             if isinstance(given, Attachment):
                 yield given
             else:
-                yield from _walk(os.path.realpath(given), os.path.basename(os.path.abspath(given)), os.stat(given))
+                files = _walk(os.path.realpath(given), os.path.basename(os.path.abspath(given)), os.stat(given))
+                if not (first := next(files, None)):
+                    raise ValueError(f"the directory {os.fspath(given)!r} has no files: leave it out")
+                yield first
+                yield from files
 
     return _checked(each())
 

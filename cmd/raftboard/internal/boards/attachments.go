@@ -80,7 +80,7 @@ func (a *app) lostFiles(lead string, n int) error {
 		return nil
 	}
 	return &exitcode.Error{Status: exitcode.Other, Msg: lead + "the store has no sound copy of " + cli.CountOf(n, "file"),
-		Hint: a.console.Hint("copy the store's backup into it, or attach the same content to any key; then run {attachments-check --verify}")}
+		Hint: a.console.Hint("copy the store's backup into it, or attach the same content to a new key; then run {attachments-check --verify}")}
 }
 
 // checkRestored looks for the files of boards that have just been restored.
