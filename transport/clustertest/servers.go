@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +81,7 @@ func Open(o Options) (*Servers, error) {
 	if o.Hop == 0 {
 		o.Hop = defaultHop
 	}
-	s := &Servers{Net: NewNetwork(o.Hop), AttachmentsDir: filepath.Join(o.Dir, "attachments"), o: o}
+	s := &Servers{Net: NewNetwork(o.Hop), AttachmentsDir: filepath.Join(cmp.Or(o.Dir, os.TempDir()), "attachments"), o: o}
 	for i := range o.Nodes {
 		if _, err := s.NewMember(fmt.Sprintf("n%d", i+1)); err != nil {
 			return nil, err
