@@ -43,7 +43,7 @@ type health struct {
 
 // proof is what a probe writes. It differs each time, because a copy of the store has the earlier ones.
 type proof struct {
-	text string // the id of the process and a count of fixed width, so that a later one sorts higher
+	text string // the id of the process and its uptime in a fixed width, so that a later one sorts higher
 	at   time.Time
 }
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachname"
 	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
 )
@@ -81,7 +82,7 @@ func randomID() string {
 	return hex.EncodeToString(id[:])
 }
 
-func isID(text string) bool { return len(text) == 32 && strings.Trim(text, "0123456789abcdef") == "" }
+func isID(text string) bool { return attachname.IsHex(text, 32) }
 
 func (s *Service) putManifest(ctx context.Context, name string, m manifest) error {
 	text, err := json.Marshal(m)
