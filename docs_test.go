@@ -25,7 +25,7 @@ func pages(t *testing.T) []string {
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no pages found in docs: %v", err)
 	}
-	return append(paths, "docs/internals/README.md", "CONTRIBUTING.md", "SECURITY.md", "jepsen/README.md", "cmd/raftboard/REFERENCE.md")
+	return append(paths, "docs/internals/README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "jepsen/README.md", "cmd/raftboard/REFERENCE.md")
 }
 
 // captures returns the first group of every match.
@@ -86,26 +86,55 @@ func TestTheMapListsEveryPage(t *testing.T) {
 func TestTheReadmeLinksTheAnswersToCommonQuestions(t *testing.T) {
 	links := captures(`\]\(([^)]+)\)`, readPage(t, "README.md"))
 	for link, answer := range map[string]string{
-		"docs/alternatives.md#why-not-redis-or-a-sqlite-file": "Redis",
-		"docs/keys.md#update-a-key-safely":                    "--if-version",
-		"docs/namespaces.md#add-a-namespace":                  "raftboard board settings",
-		"docs/errors.md#exit-codes":                           "| 4 |",
-		"docs/credentials.md":                                 "raftboard token create",
-		"docs/upgrade.md":                                     "raftboard status",
+		"docs/concepts.md#why-not-redis-or-a-sqlite-file": "Redis",
+		"docs/keys.md#update-a-key-safely":                "--if-version",
+		"docs/keys.md#add-a-namespace":                    "raftboard board settings",
+		"docs/errors.md#exit-codes":                       "| 4 |",
+		"docs/login.md":                                   "raftboard token create",
+		"docs/upgrade.md":                                 "raftboard status",
 	} {
 		page, _, _ := strings.Cut(link, "#")
 		if !slices.Contains(links, link) || !strings.Contains(readPage(t, page), answer) {
 			t.Errorf("the README must link %s, and that page must show %q", link, answer)
 		}
 	}
+	for _, task := range []struct{ name, link, code string }{
+		{"find what other agents know", "docs/search.md", `raftboard search`},
+		{"run a program on every new finding", "docs/triggers.md", `raftboard trigger add`},
+		{"see why a remote job hangs", "docs/attempts.md", `raftboard logs`},
+		{"change one repository from three machines", "docs/team.md#on-several-machines", `raftboard work .*--git`},
+		{"pass a PDF to a job", "docs/attachments.md", `--attach \S+\.pdf`},
+		{"run across regions", "docs/nodes.md#nodes-in-different-regions", `raftboard |RAFTBOARD_`},
+		{"write a worker in TypeScript", "docs/typescript.md", `await `},
+		{"add a stored field", "CONTRIBUTING.md#add-a-stored-field", `go test`},
+	} {
+		if !slices.Contains(links, task.link) || !slices.ContainsFunc(codeBlocksAt(t, task.link), regexp.MustCompile(task.code).MatchString) {
+			t.Errorf("to %s, the README must link %s, and a code block there must match %q", task.name, task.link, task.code)
+		}
+	}
+}
+
+// codeBlocksAt returns the code blocks of a page, or those between the link's heading and the next.
+func codeBlocksAt(t *testing.T, link string) (blocks []string) {
+	t.Helper()
+	page, anchor, _ := strings.Cut(link, "#")
+	heading := ""
+	for _, part := range captures("(?ms)(```.*?```|^#+ .*?$)", readPage(t, page)) {
+		if strings.HasPrefix(part, "#") {
+			heading = anchors(part)[0]
+		} else if anchor == "" || anchor == heading {
+			blocks = append(blocks, part)
+		}
+	}
+	return blocks
 }
 
 func TestOnlyThePageAboutLevelsNamesAReleaseByItsCommit(t *testing.T) {
 	commits := strings.Fields(captures(`releases=\((.*?)\)`, readPage(t, "tools/common.sh"))[0])
 	for _, page := range append(pages(t), "README.md") {
 		for _, commit := range commits {
-			if named := strings.Contains(readPage(t, page), commit); named != (filepath.Base(page) == "levels.md") {
-				t.Errorf("%s, commit %s: docs/levels.md gives each release's commit, and other pages give its number", page, commit)
+			if named := strings.Contains(readPage(t, page), commit); named != (filepath.Base(page) == "upgrade.md") {
+				t.Errorf("%s, commit %s: docs/upgrade.md gives each release's commit, and other pages give its number", page, commit)
 			}
 		}
 	}
