@@ -57,9 +57,9 @@ func checkShownOutput(t *testing.T, page, out string) {
 	}
 }
 
-func TestTheFirstBlockOfTheCredentialsPageWorksWithoutTLS(t *testing.T) {
+func TestTheLoginPageStatesARoleWithoutTLS(t *testing.T) {
 	t.Parallel()
-	const page = "docs/credentials.md"
+	const page = "docs/login.md"
 	_, addr := launchNode(t)
 	args := strings.Fields(blockLines(t, page, "sh")[0])[1:]
 	out, said, _ := raftboard(t, t.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=1m"}, args...)

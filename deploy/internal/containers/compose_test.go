@@ -121,7 +121,7 @@ func TestTheVolumesOfTheOldComposeFileKeepWorking(t *testing.T) {
 	s.refuses("COMPOSE_FILE=$PWD/deploy/compose.yaml; container stop n1; container run n1", "flags that it had before")
 
 	s.useComposeFile(old)
-	s.follow(composePage, "Volumes from 0.2.0")
+	s.follow(composePage, "Nodes with a shared certificate")
 	s.run("docker compose up --wait")
 	s.follow(composePage, "Renew the shared certificate")
 	s.follow(composePage, "Replace a volume without a join string")

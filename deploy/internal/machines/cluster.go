@@ -8,10 +8,8 @@ import (
 )
 
 const (
-	// DeployPage sets a cluster up with strings.
+	// DeployPage sets a cluster up with strings, or with certificates that the operator issues.
 	DeployPage = "docs/deploy.md"
-	// OwnAuthorityPage sets one up with certificates that the operator issues.
-	OwnAuthorityPage = "docs/own-authority.md"
 	// ProfileAuthority is the file in which a login keeps the cluster's authority.
 	ProfileAuthority = "/home/admin/.config/raftboard/profiles/default/ca.crt"
 )
@@ -27,7 +25,7 @@ func SecuredCluster(t T, settings ...string) *Network {
 	return n
 }
 
-// OwnAuthorityCluster is like SecuredCluster, but follows OwnAuthorityPage. On the workstation, the directory certs
+// OwnAuthorityCluster is like SecuredCluster, but the operator issues the certificates. On the workstation, the directory certs
 // holds the authority, and raftboard commands run with the operator's token in admin.token.
 func OwnAuthorityCluster(t T) *Network {
 	t.Helper()
@@ -64,14 +62,14 @@ func (n *Network) DeployWith(found, join string) {
 	n.On("workstation").Paste(login[1], n1.Run(login[0]))
 }
 
-// DeployWithOwnAuthority follows steps 1 to 3 of OwnAuthorityPage on the workstation and the empty machines n1, n2 and n3.
+// DeployWithOwnAuthority follows steps 1 to 3 of "With your own authority" on the workstation and the empty machines n1, n2 and n3.
 func (n *Network) DeployWithOwnAuthority() {
 	n.t.Helper()
-	n.On("workstation").Follow(OwnAuthorityPage, "1. Issue certificates")
+	n.On("workstation").Follow(DeployPage, "1. Issue certificates")
 	for _, name := range []string{"n1", "n2", "n3"} {
-		n.On(name).Follow(OwnAuthorityPage, "2. Start the nodes")
+		n.On(name).Follow(DeployPage, "2. Start the nodes")
 	}
-	n.On("workstation").Follow(OwnAuthorityPage, "3. Create the first token")
+	n.On("workstation").Follow(DeployPage, "3. Create the first token")
 }
 
 // anyString matches a join string or a login string, but not a message's abbreviation of one.

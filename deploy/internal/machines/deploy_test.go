@@ -10,7 +10,7 @@ import (
 	"raftboard/deploy/internal/machines"
 )
 
-const page = machines.OwnAuthorityPage
+const page = machines.DeployPage
 
 func contains(t *testing.T, output, want string) {
 	t.Helper()

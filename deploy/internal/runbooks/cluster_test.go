@@ -29,7 +29,7 @@ func start(t *testing.T, page string, settings ...string) *cluster {
 
 func fillWithOwnAuthority(t *testing.T, n *machines.Network, page string) *cluster {
 	n.On("workstation").Run("unset ${!RAFTBOARD_*}") // whoever is paged opens a new terminal
-	n.On("workstation").Follow(machines.OwnAuthorityPage, "In a new terminal")
+	n.On("workstation").Follow(machines.DeployPage, "In a new terminal")
 	return fill(t, n, page)
 }
 

@@ -174,13 +174,13 @@ func TestReplaceTheAuthority(t *testing.T) {
 
 func TestRunbooksWithYourOwnAuthority(t *testing.T) {
 	t.Parallel()
-	c := fillWithOwnAuthority(t, machines.OwnAuthorityCluster(t), machines.OwnAuthorityPage)
-	const renew = "Renew the nodes' certificates"
+	c := fillWithOwnAuthority(t, machines.OwnAuthorityCluster(t), "docs/rotate-certificates.md")
+	const renew = "Renew your own certificates"
 	c.Run(strings.ReplaceAll(machines.Blocks(t, c.page, renew)[0], "8760h", "1h"))
 	c.Eventually("raftboard status 2>&1 | grep 'warning.*certificate'")
 	c.follow(renew)
 	c.Eventually("for node in n1 n2 n3; do raftboard status --check --local --endpoints $node:8970; done")
-	for _, step := range []string{"1. Trust both authorities", "2. Switch to new certificates", "3. Drop the old authority"} {
+	for _, step := range []string{"1. Trust your new authority too", "2. Switch to new certificates", "3. Drop your old authority"} {
 		c.follow(step)
 		c.wantData(nodes...)
 	}
@@ -188,6 +188,7 @@ func TestRunbooksWithYourOwnAuthority(t *testing.T) {
 	c.Run(whoami + " --cert certs/n1.crt --key certs/n1.key")
 	c.wantRefusal(whoami+" --cert certs-until-*/n1.crt --key certs-until-*/n1.key", "curl: (")
 
+	c.page = "docs/replace-node.md"
 	c.On("n2").Run("systemctl stop raftboard; truncate -s 100 /var/lib/raftboard/raft/wal/*")
 	c.wantData("n1")
 	c.follow("Free its name", "If the machine still works", "Wait for its vote")
