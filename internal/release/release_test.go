@@ -45,7 +45,8 @@ func TestThePythonPackageTheChartAndTheManualHaveTheSameNumber(t *testing.T) {
 	for path, want := range map[string]string{
 		"client/python/pyproject.toml":     "\nversion = \"" + Next + "\"\n",
 		"deploy/helm/raftboard/Chart.yaml": "\nversion: " + Next + "\n",
-		"docs/levels.md":                   "| " + Next + " ",
+		"docs/upgrade.md":                  "| " + Next + " ",
+		"CHANGELOG.md":                     "\n## " + Next,
 	} {
 		if text, err := os.ReadFile("../../" + path); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v", path, want, err)
