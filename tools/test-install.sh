@@ -7,6 +7,7 @@ trap 'rm -rf "$scratch"' EXIT
 trap 'echo "$0:$LINENO: this check failed: $BASH_COMMAND" >&2' ERR
 
 export REPOSITORY=file://$PWD RAFTBOARD_CONFIG_DIR=$scratch/config
+python=$(. tools/common.sh && python_tools && command -v python)
 manual=$PWD/docs/install.md
 block() { sed -n "/^## $1\$/,/^## /p" "$manual" | sed -n '/^```sh$/,/^```$/p' | grep -v '^```'; }
 is_static() { ! ldd "$1" >/dev/null 2>&1 && "$1" version; }
@@ -28,6 +29,12 @@ is_static .local/bin/raftboard | grep -F 'raftboard 1.2.3-rc1 '
 for name in preact htm $(go version -m .local/bin/raftboard | awk '$1 == "dep" { print $2 "@" $3 }'); do
   grep -q "^======== .*$name" raftboard_*/THIRD-PARTY-NOTICES.txt
 done
+
+echo '-- the Python client of both packages'
+dpkg-deb --extract raftboard_*.deb unpacked
+diff -r raftboard_*/client/python unpacked/usr/share/raftboard/python
+"$python" -m pip --isolated install --quiet --no-index --target site raftboard_*/client/python
+PYTHONPATH=site "$python" -S -c 'from raftboard import Board'
 
 find raftboard_*/ -name '*.md' | while read -r page; do
   for link in $(grep -oP '\]\(\K[\w./-]+(?=[)#])' "$page" || true); do
