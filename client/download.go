@@ -3,11 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"hash"
 	"io"
-	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
@@ -49,8 +45,7 @@ type download struct {
 
 	offset, left uint64
 	file         *boardpb.Attachment
-	sum          hash.Hash // nil for a part of the file
-	hashing      sync.WaitGroup
+	sum          *transfer.Hasher // nil for a part of the file
 	whole        bool
 }
 
@@ -68,7 +63,6 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
 		if err == nil {
 			err = d.take(m)
-			d.hashing.Wait() // the node uses the data again
 		}
 		return err
 	}); res != nil && err == nil {
@@ -80,18 +74,15 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 	return d.file, nil
 }
 
-// downloadStream receives into two buffers in turn, because the data in one is still being hashed.
+// downloadStream receives every message into the same buffer.
 type downloadStream struct {
 	grpc.ClientStream
-	free, inUse []byte
+	buffer []byte
 }
 
 func (s *downloadStream) Recv() (*wirepb.DownloadResponse, error) {
 	m := &wirepb.DownloadResponse{}
-	err := s.RecvMsg(transfer.Piece{Message: m, Field: 4, Data: &m.Data, Buffer: &s.free})
-	if len(m.Data) > 0 {
-		s.free, s.inUse = s.inUse, s.free
-	}
+	err := s.RecvMsg(transfer.Piece{Message: m, Field: 4, Data: &m.Data, Buffer: &s.buffer})
 	return m, err
 }
 
@@ -118,21 +109,16 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 		d.file, d.ref = m.Attachment, m.Ref
 		rest := d.file.Size - min(d.offset, d.file.Size)
 		if d.left = min(cmp.Or(d.left, rest), rest); d.left == d.file.Size {
-			d.sum = sha256.New()
+			d.sum = transfer.NewHasher()
 		}
 	case m.Attachment != nil && m.Attachment.Sha256 != d.file.Sha256:
 		return replacedFile(d.ref, d.name)
 	}
 	n := uint64(len(m.Data))
 	if d.sum != nil {
-		// The hash costs more than all the rest, so it runs beside the write and the arrival of the next message.
-		d.hashing.Wait()
-		d.hashing.Go(func() { d.sum.Write(m.Data) })
-		if n == d.left {
-			d.hashing.Wait()
-		}
+		d.sum.Add(m.Data)
 	}
-	if d.file == nil || n > d.left || n == d.left && d.sum != nil && hex.EncodeToString(d.sum.Sum(nil)) != d.file.Sha256 {
+	if d.file == nil || n > d.left || n == d.left && d.sum != nil && d.sum.Sum() != d.file.Sha256 {
 		damaged := refuseFile(boardpb.Code_CODE_ATTACHMENT_LOST, "upload the same content again to repair it",
 			"the file %q of %s is damaged: it does not match its SHA-256", d.name, d.ref)
 		damaged.Result.Field = "damaged"

@@ -2,10 +2,15 @@ package platform
 
 import "os"
 
-const writebackBytes = 1 << 20
+const (
+	writebackBytes = 1 << 20
+	cachedBytes    = 64 << 20 // a file of this size stays in the page cache, since a job is about to read it
+	unwrittenBytes = 8 << 20  // of the rest, so much may be on its way to the disk
+)
 
 // SteadyWriter fills a new file, and has the disk follow in small steps. The kernel would collect the bytes and
-// write them all at once, and every sync on that disk would wait meanwhile.
+// write them all at once, and every sync on that disk would wait meanwhile. It also keeps a large file from pushing
+// everything else out of the page cache.
 type SteadyWriter struct {
 	File             *os.File
 	written, flushed int64
@@ -13,8 +18,11 @@ type SteadyWriter struct {
 
 func (w *SteadyWriter) Write(data []byte) (int, error) {
 	n, err := w.File.Write(data)
-	for w.written += int64(n); w.written-w.flushed >= writebackBytes; w.flushed += writebackBytes {
+	for w.written += int64(n); err == nil && w.written-w.flushed >= writebackBytes; w.flushed += writebackBytes {
 		startWriteback(w.File, w.flushed, writebackBytes)
+		if behind := w.flushed - unwrittenBytes; behind >= cachedBytes {
+			err = Uncache(w.File, behind, writebackBytes)
+		}
 	}
 	return n, err
 }

@@ -5,3 +5,6 @@ package platform
 import "os"
 
 func startWriteback(*os.File, int64, int64) {}
+
+// Uncache leaves the page cache to the system.
+func Uncache(*os.File, int64, int64) error { return nil }

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
@@ -38,3 +39,32 @@ func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	}
 	return proto.Unmarshal(whole, p.Message)
 }
+
+// Encoder encodes the messages of downloads. For each block, gRPC's own pool would clear and hold four times its size.
+// The zero value is ready for use.
+type Encoder struct{ buffers sync.Pool }
+
+// Encode returns a buffer that comes back to the Encoder when gRPC has sent it.
+func (e *Encoder) Encode(m proto.Message) (mem.Buffer, error) {
+	size := proto.Size(m)
+	if mem.IsBelowBufferPoolingThreshold(size) { // the heartbeats for a caller who does not read must not hold a block each
+		encoded, err := proto.Marshal(m)
+		return mem.SliceBuffer(encoded), err
+	}
+	buffer := e.Get(size)
+	_, err := proto.MarshalOptions{}.MarshalAppend((*buffer)[:0], m)
+	return mem.NewBuffer(buffer, e), err
+}
+
+// Get implements mem.BufferPool.
+func (e *Encoder) Get(length int) *[]byte {
+	buffer, _ := e.buffers.Get().(*[]byte)
+	if buffer == nil {
+		buffer = new([]byte)
+	}
+	*buffer = slices.Grow((*buffer)[:0], length)[:length]
+	return buffer
+}
+
+// Put implements mem.BufferPool.
+func (e *Encoder) Put(buffer *[]byte) { e.buffers.Put(buffer) }

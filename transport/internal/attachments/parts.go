@@ -2,11 +2,9 @@ package attachments
 
 import (
 	"context"
-	"encoding"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -28,19 +26,17 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(1 + partsAtOnce)
 	group.Go(func() error {
-		buffers, last := make([]byte, 2*min(length, blockBytes)), u.received+length
+		buffer, last := make([]byte, min(length, blockBytes)), u.received+length
 		earlier := make(chan struct{}) // closed when all earlier parts are durable
 		close(earlier)
 		var checkpointAt time.Time
 		for u.received < last {
-			w, err := u.writePart(ctx, body, buffers, min(last-u.received, partBytes))
+			w, err := u.writePart(ctx, body, buffer, min(last-u.received, partBytes))
 			if err != nil {
 				return err
 			}
 			m, end, before, done := manifest{Parts: u.parts}, u.received, earlier, make(chan struct{})
-			if m.HashState, err = u.hash.(encoding.BinaryMarshaler).MarshalBinary(); err != nil {
-				return err
-			}
+			hashState := u.hash.State()
 			earlier = done
 			group.Go(func() error {
 				select {
@@ -49,6 +45,9 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 					return context.Cause(ctx)
 				}
 				err := w.Wait(ctx)
+				if err == nil {
+					m.HashState, err = hashState()
+				}
 				if err == nil && end < u.record.Size && (end == last || end-u.stored >= checkpointBytes || time.Since(checkpointAt) >= time.Second) {
 					checkpointAt, err = time.Now(), u.putCheckpoint(ctx, m)
 				}
@@ -68,13 +67,10 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 }
 
 // writePart passes bytes on as they come, because a store drops a request that stays silent for long.
-func (u *upload) writePart(ctx context.Context, body io.Reader, buffers []byte, size uint64) (*blob.Writer, error) {
+func (u *upload) writePart(ctx context.Context, body io.Reader, buffer []byte, size uint64) (*blob.Writer, error) {
 	p := part{Name: fmt.Sprintf("%013d-%.16s", u.received, randomID()), Size: size, Blocks: make([]uint32, (size+blockBytes-1)/blockBytes)}
 	w := u.s.Store.Create(ctx, u.at.part(p.Name), int64(size))
-	var hashing sync.WaitGroup // the hash costs more than all the rest, so it runs beside the next read
-	defer hashing.Wait()
-	buffer, other := buffers[:len(buffers)/2], buffers[len(buffers)/2:]
-	for at := uint64(0); at < size; buffer, other = other, buffer {
+	for at := uint64(0); at < size; {
 		if at%(4*blockBytes) == 0 {
 			if err := u.s.spareTheLog(0); err != nil {
 				return nil, err
@@ -86,6 +82,7 @@ func (u *upload) writePart(ctx context.Context, body io.Reader, buffers []byte, 
 			return nil, brokeOff(fmt.Errorf("only %d of %d bytes have come: %w", u.received, u.record.Size, err))
 		}
 		u.paused = u.paused || time.Since(asked) > longPause
+		u.hash.Add(buffer[:n])
 		if err := w.Write(ctx, buffer[:n]); err != nil {
 			return nil, err
 		}
@@ -95,9 +92,6 @@ func (u *upload) writePart(ctx context.Context, body io.Reader, buffers []byte, 
 		}
 		p.Blocks[at/blockBytes] = blockChecksum(p.Blocks[at/blockBytes], buffer[:n])
 		at += uint64(n)
-		data := buffer[:n]
-		hashing.Wait()
-		hashing.Go(func() { u.hash.Write(data) })
 	}
 	u.parts = append(u.parts, p)
 	return w, nil

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	maxTransfers   = 128 // on one node; each takes up to 2 MiB of memory
+	maxTransfers   = 128 // on one node; each takes up to 3 MiB of memory
 	heartbeatEvery = 500 * time.Millisecond
 )
 

@@ -3,12 +3,8 @@ package attachments
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"strings"
 	"sync"
@@ -21,6 +17,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/attachname"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/transfer"
 	"raftboard/transport/internal/blob"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -33,7 +30,7 @@ type upload struct {
 	s      *Service
 	record *boardpb.UploadBegin
 	at     place
-	hash   hash.Hash
+	hash   *transfer.Hasher
 	sum    string // once all bytes are there
 	parts  []part
 	paused bool         // for long, so the store may not be to blame for a failure
@@ -49,7 +46,7 @@ type upload struct {
 
 func (s *Service) newUpload(boardName, principal string, size uint64) *upload {
 	at := place{s.clusterID(), randomID()}
-	return &upload{s: s, at: at, hash: sha256.New(), report: func() error { return nil },
+	return &upload{s: s, at: at, hash: transfer.NewHasher(), report: func() error { return nil },
 		record: &boardpb.UploadBegin{Id: at.upload, Owner: at.owner, Board: boardName, Principal: principal, Size: size}}
 }
 
@@ -156,7 +153,7 @@ func (u *upload) resume(ctx context.Context, view *state.View, token string) err
 	}
 	u.change(func() { u.at.upload, own.Id = id, id })
 	m, err := u.s.getManifest(ctx, u.at.part(checkpointPrefix+checkpoint))
-	if isLost(err) || err == nil && u.hash.(encoding.BinaryUnmarshaler).UnmarshalBinary(m.HashState) != nil {
+	if isLost(err) || err == nil && u.hash.Restore(m.HashState) != nil {
 		return uploadGone()
 	} else if err != nil {
 		return err
@@ -212,7 +209,7 @@ func (u *upload) store(ctx context.Context, name string, body io.Reader, length 
 	if err := u.writeParts(ctx, body, length); err != nil || u.received < u.record.Size {
 		return err
 	}
-	u.sum = hex.EncodeToString(u.hash.Sum(nil))
+	u.sum = u.hash.Sum()
 	return u.finish(ctx, &boardpb.Attachment{Name: name, Size: u.record.Size, Sha256: u.sum})
 }
 

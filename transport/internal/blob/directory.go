@@ -16,6 +16,9 @@ import (
 	"raftboard/internal/units"
 )
 
+// largeBytes is the size from which a new object leaves the page cache, where it would displace the node's log.
+const largeBytes = 8 << 20
+
 type directory struct {
 	root string
 	seen atomic.Bool
@@ -40,6 +43,9 @@ func (d *directory) put(_ context.Context, name string, size int64, data io.Read
 		begun = true
 		d.seen.Store(true)
 		_, err := io.CopyBuffer(&platform.SteadyWriter{File: f}, data, make([]byte, min(size+1, 256<<10)))
+		if err == nil && size >= largeBytes {
+			err = platform.Uncache(f, 0, size)
+		}
 		return err
 	}}
 	for range 3 { // a removal elsewhere may take the empty directory away again

@@ -21,6 +21,7 @@ type AttachmentsFace struct {
 	wirepb.UnimplementedAttachmentsServer
 	Board       *BoardFace
 	Attachments *attachments.Service
+	encoder     transfer.Encoder
 }
 
 // transferStream ends a transfer whose caller has stalled, so that it does not keep one of the node's places.
@@ -97,7 +98,13 @@ func (f *AttachmentsFace) Upload(stream grpc.BidiStreamingServer[wirepb.UploadRe
 func (f *AttachmentsFace) Download(request *wirepb.DownloadRequest, stream grpc.ServerStreamingServer[wirepb.DownloadResponse]) error {
 	failure := func(r *boardpb.Result) any { return &wirepb.DownloadResponse{Failure: r} }
 	return f.serve(stream, failure, func(t *transferStream, actor *boardpb.Actor) *boardpb.Result {
-		return f.Attachments.Download(t.Context(), actor, request, sendOn[wirepb.DownloadResponse](t))
+		return f.Attachments.Download(t.Context(), actor, request, func(m *wirepb.DownloadResponse) error {
+			encoded, err := f.encoder.Encode(m)
+			if err != nil {
+				return err
+			}
+			return t.inTime(t.SendMsg, encoded)
+		})
 	})
 }
 
