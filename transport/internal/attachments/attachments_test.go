@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node"
@@ -79,6 +82,96 @@ func TestALostFileIsNamedAndTheSameContentRepairsIt(t *testing.T) {
 			if problems := f.check(&wirepb.CheckAttachmentsRequest{Verify: true}); !strings.Contains(problems, "facts/a@1 "+c.problem) {
 				t.Errorf("%s %s: the check says %q", c.kind, c.problem, problems)
 			}
+		}
+	})
+}
+
+func TestTheStatusShowsALostFileUntilItIsBackOrUnused(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		store, data := newStore(t), []byte("sound")
+		f := start(t, store, store, store)
+		f.put("facts/a", data)
+		for _, mend := range []func(){
+			func() { noError(f.store.Put(f.ctx, f.objects("parts")[0], data)) },
+			func() { f.piece(2, len(data), "", data) },
+			func() {
+				f.apply(&boardpb.Command{Op: &boardpb.Command_BoardDelete{BoardDelete: &boardpb.BoardDelete{Name: "default"}}})
+			},
+		} {
+			f.eventually("the content is stored once", func() bool { return len(f.objects("parts")) == 1 })
+			noError(f.store.Put(f.ctx, f.objects("parts")[0], []byte("wrong")))
+			f.check(&wirepb.CheckAttachmentsRequest{Verify: true})
+			if !f.warns("missing or damaged") {
+				t.Fatal("the status does not warn")
+			}
+			mend()
+			f.eventually("the warning goes", func() bool { return !f.warns("missing or damaged") })
+		}
+	})
+}
+
+func TestAnUploadThatKeepsRepeatingAPieceLosesItsBytes(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		const size = 1 << 20
+		f, data := start(t, newStore(t)), content(1, size/2)
+		first := f.piece(0, size, "", data[:100])
+		for range 5 {
+			if r := f.piece(0, size, first.Resume, data); r.Failure != nil {
+				t.Fatal(r)
+			}
+		}
+		f.wantRefusal(f.piece(0, size, first.Resume, data).Failure, boardpb.Code_CODE_NOT_FOUND, "resume")
+		if parts := f.objects("parts"); len(parts) > 0 {
+			t.Errorf("the store still has %v", parts)
+		}
+	})
+}
+
+func TestALateStreamRemovesAForgottenUploadButNoFile(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		const size = 1 << 20
+		f, data := start(t, newStore(t)), content(1, size)
+		outlast := func(end func(resume string)) {
+			resume := f.piece(0, size, "", data[:1]).Resume
+			late := must(wirepb.NewAttachmentsClient(f.conn(0)).Upload(f.ctx))
+			noError(late.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{Board: "default", Name: "a.bin", Size: size, Resume: resume}}))
+			f.eventually("the stream is accepted", func() bool { return must(late.Recv()).Accepted })
+			end(resume)
+			f.eventually("the record goes", func() bool { return len(slices.Collect(f.Running(0).Node().View().Uploads())) == 0 })
+			id, _, _ := strings.Cut(resume, ".")
+			noError(f.store.Put(f.ctx, path.Join(f.id, "parts", id, "late"), nil)) // as a stream with several parts would
+			_ = late.Send(&wirepb.UploadRequest{Data: content(2, size-1)})
+			if all := receive(late.Recv); all[len(all)-1].Failure == nil {
+				t.Fatal("the late stream has made a file")
+			}
+		}
+		outlast(func(resume string) {
+			f.eventually("repeats end the upload", func() bool { return f.piece(0, size, resume, data[2:]).Failure != nil })
+		})
+		if parts := f.objects("parts"); len(parts) > 0 {
+			t.Errorf("the store still has %v", parts)
+		}
+		outlast(func(resume string) { f.attach("facts/a", f.piece(0, size, resume, data[1:])) })
+		f.want(0, "facts/a", data)
+	})
+}
+
+func TestAFullBoardRestsBetweenTheSweepsThatUploadsAskFor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t, t.TempDir())
+		f.put("facts/a", []byte("a"))
+		settings := proto.CloneOf(f.Running(0).Node().View().Board("default").Head().Settings)
+		settings.MaxBoardAttachmentBytes = new(uint64(1))
+		f.apply(&boardpb.Command{Op: &boardpb.Command_BoardSet{BoardSet: &boardpb.BoardSet{Name: "default", Settings: settings}}})
+		began := time.Now()
+		for range 11 {
+			if r := f.piece(0, 1, "", []byte("b")); r.Failure.GetCode() != boardpb.Code_CODE_LIMIT_ATTACHMENTS {
+				t.Fatal(r)
+			}
+		}
+		if took := time.Since(began); took < time.Second {
+			t.Errorf("11 sweeps ran in %v", took)
 		}
 	})
 }

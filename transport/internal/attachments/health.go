@@ -121,6 +121,14 @@ func (c *cachedTest) result(ctx context.Context) error {
 	return c.last()
 }
 
+// awaitBriefly starts the test, and waits as long as a status may.
+func (c *cachedTest) awaitBriefly() {
+	select {
+	case <-c.start():
+	case <-time.After(statusWait):
+	}
+}
+
 func (s *Service) markerName() string         { return path.Join(s.clusterID(), "store") }
 func (s *Service) proofName(id string) string { return path.Join(s.clusterID(), "nodes", id) }
 
@@ -282,20 +290,17 @@ func (s *Service) recentFailure() error {
 	return nil
 }
 
-// State is this node's view of its store. It asks no other node.
+// State is this node's view of its store. It asks no other node. Lost files are a detail without a problem, because the store works.
 func (s *Service) State() *wirepb.AttachmentStoreState {
 	if s == nil || s.node() == nil {
 		return nil
 	}
-	shown := &wirepb.AttachmentStoreState{Location: s.Store.Location, Configured: s.Configured}
+	shown := &wirepb.AttachmentStoreState{Location: s.Store.Location, Configured: s.Configured, Detail: s.lossWarning()}
 	shown.Files, shown.Bytes = s.node().View().StoredTotals()
 	if !s.InUse() {
 		return shown
 	}
-	select {
-	case <-s.own.start():
-	case <-time.After(statusWait):
-	}
+	s.own.awaitBriefly()
 	if p := s.proved.Load(); p != nil {
 		shown.Proof = p.text + " " + time.Since(p.at).String()
 	}
@@ -341,7 +346,7 @@ func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
 		return
 	}
 	for _, n := range nodes {
-		if store := n.Attachments; store != nil && (store.Problem == "" || store.Problem == "not_shared" || store.Problem == "no_store") {
+		if store := n.Attachments; store != nil && (store.Problem == "" && problem != "" || store.Problem == "not_shared" || store.Problem == "no_store") {
 			store.Problem, store.Detail = problem, detail
 		}
 	}

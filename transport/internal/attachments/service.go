@@ -48,7 +48,9 @@ type Service struct {
 	health
 	transfers *limits.Gate
 	lost      atomic.Uint64
+	losses    losses
 	sweeping  cachedTest
+	nextSweep time.Time // only sweeping uses it
 }
 
 // New returns a service whose background work ends with ctx.
@@ -58,6 +60,7 @@ func New(ctx context.Context, cfg Config) *Service {
 	s.own.run = func() error { return s.probe(ctx) }
 	s.shared.run = func() error { return s.askAndCompare(ctx) }
 	s.sweeping.run = func() error { return s.sweepOnce(ctx) }
+	s.losses.recheck.run = func() error { return s.recheckLosses(ctx) }
 	return s
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -23,7 +24,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-const cleanupWait = 3 * time.Second // after a failed upload; the sweep does what is left
+const (
+	cleanupWait     = 3 * time.Second // after a failed upload; the sweep does what is left
+	spareBytes      = 1 << 20         // for the checkpoints of an upload
+	listingsPerFile = 16              // on average, while its pieces arrive
+)
 
 // upload is one stream's share of an upload.
 type upload struct {
@@ -109,12 +114,16 @@ func (u *upload) run(ctx context.Context, view *state.View, start *wirepb.Upload
 	if start.Length > left {
 		return refuse(refusal.BadField("length", fmt.Sprintf("the piece has %d bytes, and only %d of the file are left", start.Length, left), "state the size of the whole file"))
 	}
+	length := cmp.Or(start.Length, left)
 	if start.Resume == "" {
-		if err := u.begin(ctx); err != nil {
-			return err
-		}
+		err = u.begin(ctx)
+	} else {
+		err = u.limitRepeats(ctx, length)
 	}
-	if err := u.store(ctx, start.Name, body, cmp.Or(start.Length, left)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := u.store(ctx, start.Name, body, length); err != nil {
 		if refusalIn(err) == nil && ctx.Err() == nil {
 			u.s.noteFailure(err)
 		}
@@ -140,7 +149,7 @@ func (u *upload) begin(ctx context.Context) error {
 }
 
 func uploadGone() error {
-	r := refusal.New(boardpb.Code_CODE_NOT_FOUND, "this upload cannot be continued: it has ended, or was left alone for too long", "upload the file from its start")
+	r := refusal.New(boardpb.Code_CODE_NOT_FOUND, "this upload cannot be continued: it has ended, was left alone for too long, or has repeated too many pieces", "upload the file from its start")
 	r.Field = "resume"
 	return refuse(r)
 }
@@ -168,6 +177,26 @@ func (u *upload) resume(ctx context.Context, view *state.View, token string) err
 		}
 	}
 	return u.renew(ctx, "")
+}
+
+// limitRepeats ends an upload that so many more bytes would take past twice its size. The parts of a repeated piece cannot
+// be deleted alone, because a stream on another node may yet put them into the file's manifest.
+func (u *upload) limitRepeats(ctx context.Context, length uint64) error {
+	// A listing for each small piece would take quadratic time, and no node sees all pieces, so chance picks some.
+	if rand.Uint64N(u.record.Size/listingsPerFile+1) > max(length, spareBytes) {
+		return nil
+	}
+	objects, err := u.s.Store.List(ctx, u.at.part(""))
+	total := length
+	for _, o := range objects {
+		total += uint64(o.Size)
+	}
+	if err != nil || total <= 2*u.record.Size+spareBytes {
+		return err
+	}
+	u.discard(ctx)
+	u.removeIfDiscarded(ctx)
+	return uploadGone()
 }
 
 func (u *upload) renew(ctx context.Context, sum string) error {
@@ -262,25 +291,27 @@ func (u *upload) cleanUp(ctx context.Context, cause error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupWait)
 	defer cancel()
 	if u.checkpoint == "" || u.record.Board == "" || errors.Is(cause, blob.ErrFull) {
-		_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadEnd{UploadEnd: &boardpb.UploadEnd{Id: u.at.upload}}})
+		u.discard(ctx)
 	}
 	u.removeIfDiscarded(ctx)
+}
+
+// discard may fail, because the sweep discards an upload that nobody renews.
+func (u *upload) discard(ctx context.Context) {
+	_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadEnd{UploadEnd: &boardpb.UploadEnd{Id: u.at.upload}}})
 }
 
 // removeIfDiscarded also covers an upload that a sweep has forgotten while this node went on writing.
 func (u *upload) removeIfDiscarded(ctx context.Context) {
 	view, err := u.s.freshView(ctx)
-	if err != nil {
-		return
+	if err == nil && view.Upload(u.at.upload) == nil {
+		// The state machine records it again unless it has become a file. With this hash, no other stream can finish it.
+		again := &boardpb.UploadBegin{Id: u.at.upload, Owner: u.at.owner, Principal: u.record.Principal, Sha256: strings.Repeat("0", attachname.HashDigits)}
+		_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadBegin{UploadBegin: again}}) // the view shows what came of it
+		u.discard(ctx)
+		view, err = u.s.freshView(ctx)
 	}
-	if known := view.Upload(u.at.upload); known == nil {
-		for f := range view.StoredFiles() {
-			if f.Upload == u.at.upload {
-				return
-			}
-		}
-	} else if !known.Discarded {
-		return
+	if err == nil && view.Upload(u.at.upload).GetDiscarded() {
+		_ = u.s.removeUpload(ctx, u.at, u.sum) // the sweep tries again
 	}
-	_ = u.s.removeUpload(ctx, u.at, u.sum) // the sweep tries again
 }

@@ -4,9 +4,9 @@ import wirepb "raftboard/transport/pb"
 
 // storeWarnings says each kind of problem once, because the nodes share the store.
 func storeWarnings(nodes []*wirepb.NodeState) (warnings []string) {
-	said := map[string]bool{"": true}
+	said := map[string]bool{}
 	for _, n := range nodes {
-		if problem := n.Attachments.GetProblem(); !said[problem] {
+		if problem := n.Attachments.GetProblem(); !said[problem] && n.Attachments.GetDetail() != "" {
 			said[problem], warnings = true, append(warnings, n.Attachments.Detail)
 		}
 	}
