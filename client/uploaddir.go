@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachfile"
 	"raftboard/internal/attachname"
 )
 
@@ -31,17 +32,13 @@ func (b *Board) uploadFrom(ctx context.Context, open func(string, int, fs.FileMo
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, refuseIrregular(path)
+		return nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, "attach a copy of its content", "%q is not a regular file", path)
 	}
 	stored, err := b.Upload(ctx, name, file, info.Size(), opts)
 	if more, _ := file.ReadAt(make([]byte, 1), info.Size()); err == nil && more > 0 {
 		return nil, changedFile(name)
 	}
 	return stored, err
-}
-
-func refuseIrregular(path string) error {
-	return refuseFile(boardpb.Code_CODE_BAD_REQUEST, "attach a copy of its content", "%q is a link or something else that is not a regular file", path)
 }
 
 // UploadDir uploads all files below dir, several at once, and names them by their paths from there. It sends nothing
@@ -59,27 +56,13 @@ func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 
 // listFiles returns the names and sizes of the files below dir.
 func listFiles(dir string) (files []*boardpb.Attachment, err error) {
-	if _, err := os.Stat(dir); err != nil { // the walk would call it "."
-		return nil, err
+	found, err := attachfile.Walk(dir, "", func(r *boardpb.Result) error { return &Error{Result: r} })
+	for _, f := range found {
+		if err := attachname.Check(f.Name); err != nil {
+			return nil, refuseName(err)
+		}
+		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size})
 	}
-	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil || entry.IsDir():
-			return err
-		case !entry.Type().IsRegular():
-			return refuseIrregular(name)
-		case len(files) == attachname.MaxFiles:
-			return refuseFile(boardpb.Code_CODE_TOO_LARGE, "pack them into an archive", "%q has more than %d files", dir, attachname.MaxFiles)
-		}
-		if err := attachname.Check(name); err != nil {
-			return refuseName(err)
-		}
-		info, err := entry.Info()
-		if err == nil {
-			files = append(files, &boardpb.Attachment{Name: name, Size: uint64(info.Size())})
-		}
-		return err
-	})
 	return files, err
 }
 
@@ -109,20 +92,12 @@ func (b *Board) checkFileSizes(ctx context.Context, files []*boardpb.Attachment)
 		return err
 	}
 	settings, total := board.GetHead().GetSettings(), uint64(0)
+	var named []attachfile.File
 	for _, file := range files {
-		if limit := cmp.Or(settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes); file.Size > limit {
-			return refuseFile(boardpb.Code_CODE_TOO_LARGE, "split the file, or raise the board's max_attachment_bytes",
-				"the file %q has %d bytes, and the limit is %d", file.Name, file.Size, limit)
-		}
-		total += file.Size
+		named, total = append(named, attachfile.File{Path: file.Name, Size: file.Size}), total+file.Size
 	}
-	if limit := cmp.Or(settings.GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes); total > limit {
-		return refuseFile(boardpb.Code_CODE_TOO_LARGE, "attach fewer files, or raise the board's max_item_attachment_bytes",
-			"the files have %d bytes together, and the limit is %d", total, limit)
-	}
-	if limit := cmp.Or(settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes); total > limit {
-		return refuseFile(boardpb.Code_CODE_TOO_LARGE, "attach less, or raise the board's max_board_attachment_bytes",
-			"the files have %d bytes together, and the limit of the whole board is %d", total, limit)
+	if refused := cmp.Or(attachfile.CheckSizes(settings, named), attachfile.CheckTotal(settings, total)); refused != nil {
+		return &Error{Result: refused}
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,14 +18,12 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachfile"
 	"raftboard/internal/attachname"
 )
 
 // File is a file of this machine, with the name that it gets on the board.
-type File struct {
-	Path, Name string
-	Size       uint64
-}
+type File = attachfile.File
 
 // AttachFlag declares --attach.
 func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
@@ -35,7 +32,10 @@ func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
 
 // Find returns the files of the paths, in addition to those found before. All of them can belong to one version.
 func Find(paths []string, before ...File) ([]File, error) {
-	files := slices.Clone(before)
+	files, pathOf := slices.Clone(before), map[string]string{}
+	for _, f := range before {
+		pathOf[f.Name] = f.Path
+	}
 	for _, local := range paths {
 		local = asOnDisk(local)
 		found, err := Walk(local, filepath.Base(filepath.Clean(cli.FromRoot(local))))
@@ -45,7 +45,14 @@ func Find(paths []string, before ...File) ([]File, error) {
 		if len(found) == 0 {
 			return nil, refuse("leave it out, or put a file into it", "the directory %q has no files", local)
 		}
-		files = append(files, slices.DeleteFunc(found, func(f File) bool { return slices.ContainsFunc(files, f.repeats) })...)
+		for _, f := range found {
+			if other, taken := pathOf[f.Name]; !taken || cli.FromRoot(other) != cli.FromRoot(f.Path) {
+				files, pathOf[f.Name] = append(files, f), f.Path
+			}
+		}
+		if len(files) > attachname.MaxFiles {
+			return nil, refuse("pack them into an archive, and attach that", "with %q, there are more than %d files", local, attachname.MaxFiles)
+		}
 	}
 	var names []string
 	for _, f := range files {
@@ -68,40 +75,13 @@ func asOnDisk(local string) string {
 	return local
 }
 
-func (f File) repeats(other File) bool {
-	return f.Name == other.Name && filepath.Clean(cli.FromRoot(f.Path)) == filepath.Clean(cli.FromRoot(other.Path))
-}
-
-// Walk returns a file under this name, or the files of a directory below it. It follows only a link that the user has
-// named, because one inside a directory could send a file that nobody meant to share.
-func Walk(local, name string) (files []File, err error) {
-	var visit func(local, name string, stat func(string) (fs.FileInfo, error)) error
-	visit = func(local, name string, stat func(string) (fs.FileInfo, error)) error {
-		info, err := stat(local)
-		switch {
-		case local == "-", err == nil && info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0:
-			return refuse("save its content to a file, and attach that", "%q is a pipe or a special file, and an upload must be able to read a part again", local)
-		case err != nil:
-			return err
-		case info.Mode()&fs.ModeSymlink != 0:
-			return refuse("replace it with a copy, or attach it by its own name", "%q is a link, which is not followed inside a directory", local)
-		case info.IsDir():
-			entries, err := os.ReadDir(local)
-			for i := 0; i < len(entries) && err == nil; i++ {
-				err = visit(filepath.Join(local, entries[i].Name()), path.Join(name, entries[i].Name()), os.Lstat)
-			}
-			return err
-		case len(files) == attachname.MaxFiles:
-			return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("%q is past the limit of %d files", local, len(files)), "pack them into an archive, and attach that")
-		}
-		readable, err := os.Open(local)
-		if err != nil {
-			return err
-		}
-		files = append(files, File{local, name, uint64(info.Size())})
-		return readable.Close()
+// Walk is [attachfile.Walk] with the errors of a command.
+func Walk(local, name string) ([]File, error) {
+	asError := func(r *boardpb.Result) error { return cli.Refusal(r.Code, r.Message, r.Hint) }
+	if local == "-" {
+		return nil, asError(attachfile.RefuseSpecial(local))
 	}
-	err = visit(local, name, os.Stat)
+	files, err := attachfile.Walk(local, name, asError)
 	if e, is := errors.AsType[*fs.PathError](err); is {
 		return nil, exitcode.Usagef("a relative path starts at the current directory", "%q cannot be attached: %v", e.Path, e.Err)
 	}
@@ -112,8 +92,8 @@ func refuse(hint, format string, args ...any) error {
 	return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf(format, args...), hint)
 }
 
-// hash reads a file without sending it. A board can compare the result with what it has, but not attach it.
-func (f File) hash() (*boardpb.Attachment, error) {
+// hashFile reads a file without sending it. A board can compare the result with what it has, but not attach it.
+func hashFile(f File) (*boardpb.Attachment, error) {
 	in, err := os.Open(f.Path)
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachfile"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/errcode"
 )
@@ -57,24 +57,14 @@ func NewUploader(console *cli.Console, b *client.Board, settings *boardpb.BoardS
 
 // CheckSizes refuses files that are too large for one version, beside those that it keeps.
 func (u *Uploader) CheckSizes(files []File, kept ...*boardpb.Attachment) error {
-	check := func(what string, size uint64, setting string, limit uint64) error {
-		if size <= limit {
-			return nil
-		}
-		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("%s %d bytes, and the limit is %d (%s)", what, size, limit, render.Bytes(limit)),
-			u.console.Hint("attach less, or an operator raises the limit with {board-settings $setting=$size}", setting, size))
+	return u.asError(attachfile.CheckSizes(u.settings, files, kept...))
+}
+
+func (u *Uploader) asError(refused *boardpb.Result) error {
+	if refused == nil {
+		return nil
 	}
-	total := uint64(0)
-	for _, f := range kept {
-		total += f.Size
-	}
-	for _, f := range files {
-		if err := check(fmt.Sprintf("%q has", f.Path), f.Size, "max_attachment_bytes", cmp.Or(u.settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes)); err != nil {
-			return err
-		}
-		total += f.Size
-	}
-	return check("the files together have", total, "max_item_attachment_bytes", cmp.Or(u.settings.GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes))
+	return cli.Refusal(refused.Code, refused.Message, u.console.NodeHint(refused.Hint, refused.HintWording))
 }
 
 // CheckRoom refuses a queue of which the board would take only a part. The node refuses a single file in time.
@@ -87,7 +77,7 @@ func (u *Uploader) CheckRoom(ctx context.Context) error {
 	if err != nil && !errors.Is(err, client.ErrForbidden) { // a token for some keys learns only the limit
 		return cli.Refused(err)
 	}
-	limit := cmp.Or(u.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes)
+	limit := attachfile.BoardLimit(u.settings)
 	left := limit - min(limit, stats.GetAttachmentBytes())
 	if uint64(u.total) <= left {
 		return nil
@@ -115,7 +105,7 @@ func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
 		if one.onlyHash || ofSize[one.Size] == 1 {
 			continue
 		}
-		if file, err := one.hash(); err == nil { // otherwise its upload says what is wrong
+		if file, err := hashFile(one.File); err == nil { // otherwise its upload says what is wrong
 			if seen[file.Sha256] {
 				total -= one.Size
 			}
@@ -159,7 +149,7 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 			group.Go(func() error {
 				defer close(one.done)
 				if one.onlyHash {
-					one.stored, one.err = one.hash()
+					one.stored, one.err = hashFile(one.File)
 				} else {
 					one.stored, one.err = u.send(ctx, one.File)
 				}

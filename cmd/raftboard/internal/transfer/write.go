@@ -1,16 +1,15 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachfile"
 	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
@@ -45,9 +44,8 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	if err := u.CheckSizes(w.Files, w.Kept...); err != nil {
 		return nil, err
 	}
-	if limit := cmp.Or(u.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes); w.Patience > 0 && u.contentExceeds(ctx, limit) { // it would wait in vain
-		return nil, cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the files together have %d bytes, and the limit of the whole board is %d", u.total, limit),
-			console.Hint("attach less, or an operator raises the limit with {board-settings max_board_attachment_bytes=SIZE}"))
+	if w.Patience > 0 && u.contentExceeds(ctx, attachfile.BoardLimit(u.settings)) { // it would wait in vain
+		return nil, u.asError(attachfile.CheckTotal(u.settings, uint64(u.total)))
 	}
 	if err := checkKey(ctx, b, w.Key); err != nil {
 		return nil, err
