@@ -124,7 +124,7 @@ func TestThreeNodesAreOperatedFromTheCommandLine(t *testing.T) {
 	third := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[next]
 	c.must("node", "demote", third)
 	c.awaits("a cluster of two votes", ready(2))
-	c.answers("WARN healthy: the cluster has only 2 voters", "status", "--check")
+	c.answers("WARN the cluster has only 2 voters", "status", "--check")
 	c.answers("2 voters, others not asked", "status", "--local")
 	c.must("node", "promote", third)
 	c.awaits("a cluster of three votes", ready(3))

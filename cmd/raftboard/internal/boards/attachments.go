@@ -39,7 +39,7 @@ restore into a new cluster, it also copies the files that the store has under th
 				problems = append(problems, append(jsonform.Obj("board", p.Board, "ref", p.Ref, "problem", p.Problem), jsonform.Attachment(p.Attachment)...))
 			}
 			view.SetList(jsonform.Obj("files", total.Files, "copied", total.Copied, "problems", problems), "problems")
-			return cmp.Or(a.console.Out.Print(view), a.lostFiles("", len(problems)))
+			return cmp.Or(a.console.Out.Print(view), a.lostFiles("", total.Problems))
 		}})
 	check.Flags().BoolVar(&request.Verify, "verify", false, "also read every byte, and compare it with its checksum")
 	check.Flags().BoolVar(&request.AcceptStore, "accept-store", false, "use this store from now on, although it is not the one that had the cluster's files")
@@ -75,17 +75,22 @@ func checkedText(total *wirepb.CheckAttachmentsResponse) string {
 	return strings.Join(lines, "\n")
 }
 
-func (a *app) lostFiles(lead string, n int) error {
-	if n == 0 {
+// lostFiles counts each content once, as the store does, however many versions refer to it.
+func (a *app) lostFiles(lead string, problems []*wirepb.AttachmentProblem) error {
+	lost := map[string]bool{}
+	for _, p := range problems {
+		lost[p.Attachment.GetSha256()] = true
+	}
+	if len(lost) == 0 {
 		return nil
 	}
-	return &exitcode.Error{Status: exitcode.Other, Msg: lead + "the store has no sound copy of " + cli.CountOf(n, "file"),
+	return &exitcode.Error{Status: exitcode.Other, Msg: lead + "the store has no sound copy of " + cli.CountOf(len(lost), "file"),
 		Hint: a.console.Hint("copy the store's backup into it, or attach the same content to a new key; then run {attachments-check --verify}")}
 }
 
 // checkRestored looks for the files of boards that have just been restored.
 func (a *app) checkRestored(ctx context.Context, boards []string) error {
-	lost := 0
+	var lost []*wirepb.AttachmentProblem
 	for _, name := range boards {
 		total, err := a.checkAttachments(ctx, &wirepb.CheckAttachmentsRequest{Board: name})
 		if err != nil {
@@ -93,7 +98,7 @@ func (a *app) checkRestored(ctx context.Context, boards []string) error {
 			return err
 		}
 		say := a.console.Warn
-		if lost += len(total.Problems); len(total.Problems) > 0 {
+		if lost = append(lost, total.Problems...); len(total.Problems) > 0 {
 			say = a.console.WarnOfLoss
 		}
 		say("board %s: %s", name, checkedText(total))

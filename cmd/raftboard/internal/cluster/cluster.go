@@ -95,7 +95,10 @@ func (a *app) checkStatus(s *wirepb.StatusResponse, err error) error {
 	case s.GetLeader().GetNodeId() == "":
 		level, text = 2, "no leader"
 	case s.GetHealth() != "healthy" || len(s.GetWarnings()) > 0:
-		level, text = 1, s.GetHealth()+": "+strings.Join(append(troubles(s.GetNodes()), s.GetWarnings()...), "; ")
+		level, text = 1, strings.Join(append(troubles(s.GetNodes()), s.GetWarnings()...), "; ")
+		if s.GetHealth() != "healthy" {
+			text = s.GetHealth() + ": " + text
+		}
 		// A leader stays in office for some seconds after it has lost its majority, but it cannot write.
 		if slices.ContainsFunc(s.GetWarnings(), func(w string) bool { return strings.HasPrefix(w, "this node reaches no majority") }) {
 			level = 2
