@@ -5,6 +5,7 @@
 #
 # The command gets the AWS variables, TEST_S3=s3://BUCKET, the server's process id in TEST_S3_PID, and rclone, which
 # knows the bucket as s3:BUCKET. It cannot download anything, so run go mod download first.
+# S3_DIR says where the server keeps its data, so that a benchmark can keep it off the disk of the nodes.
 set -euo pipefail
 
 if [ $# = 0 ]; then
@@ -19,7 +20,7 @@ popd >/dev/null
 
 beside_a_bucket() {
   ip link set lo up
-  work=$(mktemp -d)
+  work=$(mktemp -d -p "${S3_DIR-}")
   unset "${!AWS_@}" "${!RCLONE_@}" {HTTP,HTTPS,ALL}_PROXY {http,https,all}_proxy
   export AWS_ACCESS_KEY_ID=test-key AWS_SECRET_ACCESS_KEY=test-secret AWS_REGION=us-east-1 AWS_ENDPOINT_URL=http://127.0.0.1:8333
   export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_S3_TYPE=s3 RCLONE_CONFIG_S3_PROVIDER=SeaweedFS RCLONE_CONFIG_S3_ENDPOINT=$AWS_ENDPOINT_URL \

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -39,9 +40,10 @@ func BenchmarkAttachments(b *testing.B) {
 
 // transferSample is what one program has needed in one direction.
 type transferSample struct {
-	seconds, writeMs []float64
-	own, nodes       time.Duration
-	peakKiB          int64 // Linux starts it at the size of the parent, so it is only an upper bound of the growth
+	seconds, writeMs          []float64
+	roundP99Ms, slowestSyncMs []float64
+	own, nodes                time.Duration
+	peakKiB                   int64 // Linux starts it at the size of the parent, so it is only an upper bound of the growth
 }
 
 // compareWithRclone has the command line and rclone take turns with the same files and the same store.
@@ -78,13 +80,11 @@ func compareWithRclone(b *testing.B, store, remote string) {
 		}
 		c.check(rclone("deletefile", copied).Run())
 	}
-	quantile := func(of []float64, q float64) float64 {
-		return slices.Sorted(slices.Values(of))[int(q*float64(len(of)))]
-	}
 	for i, way := range []string{"up", "down"} {
 		for who, s := range samples[i] {
 			b.Logf("%s, %s: %.2f s, with %v of its own CPU and %v of the nodes'; %d small writes had a p99 of %.1f ms", way,
 				[]string{"raftboard", "rclone"}[who], s.seconds, s.own.Round(time.Millisecond), s.nodes, len(s.writeMs), quantile(s.writeMs, 0.99))
+			b.Logf("  by round, the p99 was %.0f ms, and the slowest bare sync of the disk %.0f ms", s.roundP99Ms, s.slowestSyncMs)
 		}
 		ours, median := samples[i][0], quantile(samples[i][0].seconds, 0.5)
 		b.ReportMetric(float64(*attachmentMB)/median, way+"-MB/s")
@@ -98,6 +98,27 @@ func compareWithRclone(b *testing.B, store, remote string) {
 		b.Logf("the peak of node %d rose from %d to %d KiB", i+1, before[i], c.peakKiB(node.PID()))
 	}
 	b.ReportMetric(float64(growth)*1024/1e6, "node-growth-MB")
+}
+
+func quantile(of []float64, q float64) float64 {
+	return slices.Sorted(slices.Values(of))[int(q*float64(len(of)))]
+}
+
+// slowestSync tells a stall of the nodes' disk from a stall of the nodes.
+func (c jobCluster) slowestSync(file *os.File, ended <-chan struct{}) (slowest time.Duration) {
+	for tick := time.Tick(50 * time.Millisecond); ; {
+		began := time.Now()
+		_, err := file.WriteAt([]byte{1}, 0)
+		if err := errors.Join(err, file.Sync()); err != nil {
+			c.b.Error(err)
+		}
+		slowest = max(slowest, time.Since(began))
+		select {
+		case <-tick:
+		case <-ended:
+			return slowest
+		}
+	}
 }
 
 // timeTransfer runs a command beside 100 small writes a second. None waits for another, so a stall counts for each that meets it.
@@ -115,7 +136,10 @@ func (c jobCluster) timeTransfer(cmd *exec.Cmd, s *transferSample) {
 		s.writeMs = append(s.writeMs, time.Since(began).Seconds()*1000)
 	}
 	cpuBefore, _, _ := c.used()
-	began, ended := time.Now(), make(chan struct{})
+	probe, err := os.Create(c.b.TempDir() + "/probe")
+	c.check(err)
+	began, ended, earlier := time.Now(), make(chan struct{}), len(s.writeMs)
+	writes.Go(func() { s.slowestSyncMs = append(s.slowestSyncMs, c.slowestSync(probe, ended).Seconds()*1000) })
 	writes.Go(func() {
 		for tick := time.Tick(10 * time.Millisecond); ; {
 			writes.Go(write)
@@ -132,6 +156,8 @@ func (c jobCluster) timeTransfer(cmd *exec.Cmd, s *transferSample) {
 	if writes.Wait(); err != nil {
 		c.b.Fatalf("%v: %v\n%s", cmd, err, out)
 	}
+	c.check(probe.Close())
+	s.roundP99Ms = append(s.roundP99Ms, quantile(s.writeMs[earlier:], 0.99))
 	cpu, _, _ := c.used()
 	s.nodes, s.own = s.nodes+cpu-cpuBefore, s.own+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
 	s.peakKiB = max(s.peakKiB, int64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss))
