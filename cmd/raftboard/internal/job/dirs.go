@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"raftboard/internal/platform"
 )
@@ -26,11 +26,11 @@ var ErrNoDirs = errors.New("there is no place for files; set TMPDIR to a directo
 
 // Dirs holds the directory of a command's inputs, and that of its outputs.
 type Dirs struct {
-	Err error // wraps ErrNoDirs if they could not be made; both are then NoDir
+	Err       error // wraps ErrNoDirs if they could not be made; both are then NoDir
+	RenewedAt time.Time
 
-	top  string
-	uses int
-	lock *os.File // keeps SweepDirs away; nil on a system without locks
+	top, prefix string
+	lock        *os.File // keeps SweepDirs away; nil on a system without locks
 }
 
 // dirsPrefix names the machine, because its locks may not reach others that share the temporary directory.
@@ -42,7 +42,8 @@ func dirsPrefix() string {
 // MakeDirs makes empty directories, which the guard removes if this process is killed.
 func (g *Guard) MakeDirs() *Dirs {
 	temp, err := filepath.Abs(os.TempDir())
-	d := &Dirs{top: filepath.Join(temp, fmt.Sprintf("%s%d-%x", dirsPrefix(), g.cmd.Process.Pid, rand.Uint64()))}
+	d := &Dirs{prefix: filepath.Join(temp, fmt.Sprintf("%s%d-", dirsPrefix(), g.cmd.Process.Pid))}
+	d.top = d.newName()
 	if err = cmp.Or(err, os.Mkdir(d.top, 0o700)); err == nil {
 		d.lock, _ = lockDir(d.top) // where there are no locks, other workers do not sweep
 		if err = cmp.Or(os.Mkdir(d.In(), 0o700), os.Mkdir(d.Out(), 0o700)); err == nil {
@@ -63,30 +64,30 @@ func (d *Dirs) path(name string) string {
 	if d.Err != nil {
 		return NoDir
 	}
-	return filepath.Join(d.top, name+strconv.Itoa(d.uses))
+	return filepath.Join(d.top, name)
 }
 
 // Env names both for a command.
 func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTBOARD_OUT=" + d.Out()} }
 
-// Unused tells whether the directories are as they were made.
-func (d *Dirs) Unused() bool {
-	return isPrivate(d.top) && isPrivate(d.In()) && isPrivate(d.Out()) && isEmpty(d.In()) && isEmpty(d.Out())
-}
-
 // Renew prepares unused directories for another command. The paths that the last one knew then lead nowhere.
 // If it returns false, remove them.
 func (d *Dirs) Renew() bool {
-	in, out := d.In(), d.Out()
-	d.uses++
-	return d.isStillOurs() && syscall.Rename(in, d.In()) == nil && syscall.Rename(out, d.Out()) == nil && isEmpty(d.In()) && isEmpty(d.Out())
+	next := d.newName()
+	if !d.isStillOurs() || syscall.Rename(d.top, next) != nil {
+		return false
+	}
+	d.top, d.RenewedAt = next, time.Now()
+	return isUnused(d.In()) && isUnused(d.Out())
 }
+
+func (d *Dirs) newName() string { return d.prefix + strconv.FormatUint(rand.Uint64(), 16) }
 
 // isStillOurs is false once a cleaner has removed an idle worker's directory, whose name anybody may then take.
 func (d *Dirs) isStillOurs() bool {
 	made, _ := d.lock.Stat()
 	found, _ := os.Lstat(d.top)
-	return os.SameFile(made, found)
+	return os.SameFile(made, found) && found.Mode().Perm() == 0o700
 }
 
 // Remove deletes the directories with all that is in them.
@@ -117,7 +118,7 @@ func SweepDirs() {
 	for _, entry := range entries {
 		rest, ours := strings.CutPrefix(entry.Name(), prefix)
 		top := filepath.Join(os.TempDir(), entry.Name())
-		if !ours || !entry.IsDir() || isEmpty(top) { // an empty one is about to be locked
+		if !ours || !entry.IsDir() || platform.IsEmptyDir(top) { // an empty one is about to be locked
 			continue
 		}
 		if lock, err := lockDir(top); err == nil || !errors.Is(err, platform.ErrLocked) && strings.HasPrefix(rest, strconv.Itoa(os.Getpid())+"-") {
@@ -137,18 +138,7 @@ func lockDir(dir string) (*os.File, error) {
 	return f, nil
 }
 
-func isPrivate(dir string) bool {
+func isUnused(dir string) bool {
 	info, err := os.Lstat(dir)
-	return err == nil && info.IsDir() && info.Mode().Perm() == 0o700
-}
-
-// isEmpty is false for a directory that cannot be read.
-func isEmpty(dir string) bool {
-	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves the runtime four system calls
-	if err != nil {
-		return false
-	}
-	defer func() { _ = f.Close() }()
-	_, err = f.Readdirnames(1)
-	return errors.Is(err, io.EOF)
+	return err == nil && info.IsDir() && info.Mode().Perm() == 0o700 && platform.IsEmptyDir(dir)
 }

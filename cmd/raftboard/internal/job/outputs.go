@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"raftboard/internal/platform"
 )
 
 // HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.
@@ -15,7 +17,7 @@ func HasOutputs(dir string) (bool, error) {
 		return false, nil
 	case err != nil:
 		return false, err
-	case info.IsDir() && isEmpty(dir):
+	case info.IsDir() && platform.IsEmptyDir(dir):
 		return false, nil
 	}
 	if above, err := os.Lstat(filepath.Dir(dir)); err != nil || !above.IsDir() || !info.IsDir() {

@@ -18,7 +18,7 @@ const shortAttempt = 50 * time.Millisecond
 // takeDirs returns empty directories for the next command of a slot.
 func (w *workRun) takeDirs(slot int) (dirs *job.Dirs, release func()) {
 	dirs, w.spareDirs[slot] = w.spareDirs[slot], nil
-	if dirs == nil || !dirs.Renew() {
+	if dirs == nil || time.Since(dirs.RenewedAt) > shortAttempt && !dirs.Renew() { // a cleaner may visit an idle worker
 		removeDirs(w.display.sayLost, dirs)
 		if dirs = w.runner.Guard.MakeDirs(); dirs.Err != nil {
 			w.noDirs.Do(func() { w.display.say("warning: only items without files can run here, because " + dirs.Err.Error()) })
@@ -26,7 +26,7 @@ func (w *workRun) takeDirs(slot int) (dirs *job.Dirs, release func()) {
 	}
 	began := time.Now()
 	return dirs, func() {
-		if time.Since(began) < shortAttempt && dirs.Unused() {
+		if time.Since(began) < shortAttempt && dirs.Renew() {
 			w.spareDirs[slot] = dirs
 		} else {
 			removeDirs(w.display.sayLost, dirs)
