@@ -91,7 +91,7 @@ func TestTheStatusShowsALostFileUntilItIsBackOrUnused(t *testing.T) {
 		store, data := newStore(t), []byte("sound")
 		f := start(t, store, store, store)
 		f.put("facts/a", data)
-		for _, mend := range []func(){
+		for i, mend := range []func(){
 			func() { noError(f.store.Put(f.ctx, f.objects("parts")[0], data)) },
 			func() { f.piece(2, len(data), "", data) },
 			func() {
@@ -100,7 +100,11 @@ func TestTheStatusShowsALostFileUntilItIsBackOrUnused(t *testing.T) {
 		} {
 			f.eventually("the content is stored once", func() bool { return len(f.objects("parts")) == 1 })
 			noError(f.store.Put(f.ctx, f.objects("parts")[0], []byte("wrong")))
-			f.check(&wirepb.CheckAttachmentsRequest{Verify: true})
+			if i == 0 {
+				f.get(0, "facts/a", 0, 0)
+			} else {
+				f.check(&wirepb.CheckAttachmentsRequest{Verify: true})
+			}
 			if !f.warns("missing or damaged") {
 				t.Fatal("the status does not warn")
 			}

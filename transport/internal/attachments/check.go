@@ -52,7 +52,6 @@ func (s *Service) Check(ctx context.Context, actor *boardpb.Actor, request *wire
 				return err
 			}
 			lost.Store(files[i].Sha256, err)
-			s.losses.add(files[i], err)
 			return nil
 		}); err != nil {
 			return err

@@ -80,6 +80,7 @@ func (s *Service) noteLost(boardName, ref string, file *boardpb.Attachment, err 
 		problem = "missing"
 	}
 	s.lost.Add(1)
+	s.losses.add(file, err)
 	s.Logger.Error("a file is "+problem, "board", boardName, "ref", ref, "name", file.Name, "sha256", file.Sha256)
 	return problem
 }
