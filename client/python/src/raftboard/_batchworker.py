@@ -11,10 +11,9 @@ from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
 from ._causes import RetryAfter, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
-from ._holding import ChainedClaim, Claim, Hold
+from ._holding import ChainedClaim, Claim, Hold, writes_under
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
-from ._origin import writes_under
 from ._records import Object
 from ._worker import BaseWorker, ends_worker, logging_cause, passes, some
 

@@ -2,19 +2,25 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
+from typing import Protocol
 from weakref import WeakSet
 
 from ._engine import log, now
 from ._errors import Error, is_unknown_to_node
 from ._records import Object
 
-if TYPE_CHECKING:
-    from ._holding import Hold
-
 ASK_EVERY = 1.0
 ASK_OLD_NODE_AFTER = 60.0  # It may be upgraded meanwhile.
 LEASES_PER_REQUEST = 4096
+
+
+class Watched(Protocol):
+    """A lease or lock that wants to hear of its end."""
+
+    grant: Object
+    over: asyncio.Event
+
+    async def notice(self, ending: Object) -> None: ...
 
 
 class Endings:
@@ -22,11 +28,11 @@ class Endings:
 
     def __init__(self, ask: Callable[[list[str]], Awaitable[Object]]) -> None:
         self._ask = ask
-        self._holds: WeakSet[Hold] = WeakSet()
+        self._holds: WeakSet[Watched] = WeakSet()
         self._task: asyncio.Task[None] | None = None
         self._quiet_until = 0.0
 
-    def watch(self, hold: "Hold") -> None:
+    def watch(self, hold: Watched) -> None:
         self._holds.add(hold)
         if not self._task or self._task.done():
             self._task = asyncio.create_task(self._run())
@@ -41,8 +47,8 @@ class Endings:
                 if now() >= self._quiet_until:
                     await self._check(held[start : start + LEASES_PER_REQUEST])
 
-    async def _check(self, held: list["Hold"]) -> None:
-        holds: dict[str, list[Hold]] = {}
+    async def _check(self, held: list[Watched]) -> None:
+        holds: dict[str, list[Watched]] = {}
         for hold in held:  # Nested locks of an item can have one handle.
             holds.setdefault(hold.grant["lease"], []).append(hold)
         try:

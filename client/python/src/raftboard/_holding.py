@@ -5,14 +5,16 @@ import math
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from concurrent.futures import Future
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext, suppress
 from dataclasses import replace
 from typing import TypeVar
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._journal import Journal
+from ._origin import writes_for
 from ._presence import Slot
 from ._records import Object, encode, millis
 from ._riding import send_with_reports
@@ -103,7 +105,7 @@ class Hold:
         self._loss: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
         self._keeper: asyncio.Task[None] | None = None
-        session.holds[grant["key"], grant["generation"]] = self
+        holds_of(session)[grant["key"], grant["generation"]] = self
 
     @property
     def name(self) -> str:
@@ -258,6 +260,22 @@ class Hold:
             self._keeper.cancel()
 
 
+_holds: WeakKeyDictionary[Session, WeakValueDictionary[tuple[str, int], Hold]] = WeakKeyDictionary()
+
+
+def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
+    """The leases of a session, by key and generation."""
+    return _holds[session] if session in _holds else _holds.setdefault(session, WeakValueDictionary())
+
+
+def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
+    """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
+    hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
+    if not hold or not hold.depth:
+        return nullcontext()
+    return writes_for(hold.name, hold.session.config.board, hold.session.incarnation)
+
+
 async def send_txn(session: Session, request: Request, ops: Sequence[Object]) -> Object:
     """Send a txn, and note which of this client's leases it ends."""
     endings = [
@@ -267,7 +285,7 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         for verb, lease in op.items()
         if verb in TXN_ENDINGS and isinstance(lease, dict)
         if isinstance(lease.get("key"), str) and isinstance(lease.get("generation"), int)
-        if (hold := session.holds.get((lease["key"], lease["generation"])))
+        if (hold := holds_of(session).get((lease["key"], lease["generation"])))
     ]
     for hold, how in endings:
         if how == "given_back":

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ._engine import PARTING_TIME
 from ._errors import Error, LeaseLost
-from ._holding import Claim, Hold
+from ._holding import Claim, Hold, holds_of
 from ._paths import Paths, cleaned, path_list
 from ._records import Object, millis
 from ._session import Session, post
@@ -111,7 +111,7 @@ class ItemLockClaim(LockClaim):
 
     async def acquire(self, wait: float = 0) -> None:
         self.item = self.item or next(
-            (hold for hold in self.session.holds.values() if hold.grant.get("lease") == self.lease), None
+            (hold for hold in holds_of(self.session).values() if hold.grant.get("lease") == self.lease), None
         )
         async with self.session.unlocking:
             self._counted = {(self.lease, cleaned(path)) for path in self.paths}

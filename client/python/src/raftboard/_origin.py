@@ -3,17 +3,13 @@
 It lives in a context variable, which asyncio copies to the engine's task for each call.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from ._config import setting
 from ._engine import T
-
-if TYPE_CHECKING:
-    from ._holding import Hold
 
 
 @dataclass(eq=False)
@@ -31,13 +27,8 @@ _origins: ContextVar[tuple[_Origin, ...]] = ContextVar("raftboard_origins", defa
 
 
 @contextmanager
-def writes_under(holds: Sequence["Hold"]) -> Iterator[None]:
-    """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
-    hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    if not hold or not hold.depth:
-        yield
-        return
-    origin = _Origin(hold.name, hold.session.config.board, hold.session.incarnation)
+def writes_for(key: str, board: str, incarnation: str) -> Iterator[None]:
+    origin = _Origin(key, board, incarnation)
     token = _origins.set((origin, *_origins.get()))
     try:
         yield

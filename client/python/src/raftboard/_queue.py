@@ -13,11 +13,10 @@ from ._config import setting
 from ._disk import Attach
 from ._engine import backoff, now
 from ._errors import Error, NotDone, NotFound, UnknownOutcome, needs_new_node
-from ._holding import AdoptedClaim, BorrowedClaim, Claim
+from ._holding import AdoptedClaim, BorrowedClaim, Claim, writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
-from ._origin import writes_under
 from ._records import Object, Result, encode, millis
 from ._room import check_backlog
 from ._rules import Counts

@@ -9,9 +9,8 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote, urlencode
-from weakref import WeakValueDictionary
 
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
@@ -29,9 +28,6 @@ from ._records import Object, decode, encode, given
 from ._reporter import Reporter
 from ._tls import NotPinned, ProfileTLS
 from ._window import Window
-
-if TYPE_CHECKING:
-    from ._holding import Hold
 
 FIRST_TRY = 2.0  # Without progress. It doubles after each try that runs out of time.
 MAX_EXCUSED_TRIES = 4  # A transfer that always breaks off must still end.
@@ -102,7 +98,6 @@ class Session:
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self.phases_read: dict[str, int] = {}
-        self.holds: WeakValueDictionary[tuple[str, int], Hold] = WeakValueDictionary()  # By key and generation.
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.endings = Endings(self._ask_endings)

@@ -22,11 +22,10 @@ from ._causes import (
 from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
+from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason, writes_under
 from ._jobfiles import Outage, excusing_full_disk, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
-from ._origin import writes_under
 from ._presence import Presence, Slot
 from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
