@@ -25,7 +25,7 @@ import (
 )
 
 // operationsPage is the table that these tests check. It is written by hand, and stands nowhere else.
-const operationsPage = "docs/operations.md"
+const operationsPage = "docs/interfaces.md"
 
 // An offer is what one interface really has.
 type offer struct {

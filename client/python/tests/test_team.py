@@ -217,7 +217,7 @@ def test_ask_returns_the_answer_and_a_late_one_arrives_as_news(board, bob):
 
 
 def test_the_example_with_curl_prints_what_the_manual_says(options):
-    page = (ROOT / "docs/http-team.md").read_text()
+    page = (ROOT / "docs/http.md").read_text().partition("## Locks and messages")[2]
     script, output = re.search(r"```sh\n(.*?)```\n```text\n(.*?)```", page, re.DOTALL).groups()
     environment = os.environ | {"RAFTBOARD_URL": options["url"], "no_proxy": "*"}
     script = script.replace("/boards/default", f"/boards/{options['board']}")
