@@ -40,7 +40,7 @@ async function start(t: TestContext, board: string, value: unknown, loses = (_ro
     relay.close();
   });
   const lines = createInterface(worker.stdout)[Symbol.asyncIterator]();
-  return { worker, relay, said: async () => (await lines.next()).value };
+  return { worker, relay, said: async () => (await lines.next()).value ?? "the worker has ended" };
 }
 
 test("the page's worker", { concurrency: true }, async (t) => {
