@@ -19,44 +19,28 @@
 // A caller gets one of three things: a Result, *NotDone (never proposed) or *Unknown
 // (proposed, answer lost). One file, outcome.go, tells the last two apart.
 //
-// Between raft and its stores and transport stand guards, each against one behaviour of the
-// library (the P numbers are those of the project's notes on hashicorp/raft):
+// # Subjects
 //
-//	outcome.go     P9, P10   what an error says about the entry
-//	queue.go       P10       the bounded queue, deadlines when a batch forms
-//	clock.go       P35       board time; stalls are cut, long ones reopen the leadership
-//	lead.go        P7, P8, P23
-//	fence.go       P2, P6    reads: a majority answers something that was sent later, no log write
-//	sendorder.go   P2        numbers of what is sent; rounds.go: many reads, one question
-//	transport.go   P1, P24, P27, P28, P32; appends to a peer that is back
-//	announce.go    followers hear at once of a commit that no other entry follows
-//	pipeline.go    hashicorp/raft#612: a refused append that blocks the pipeline
-//	guards.go      P3, P17, P18, P21, P31, disk full
-//	recovery.go    P4c, P21  what is checked and restored before raft looks at its stores
-//	restore.go     P4b       an install that repeats itself
-//	aftersnapshot.go P4d     an append that follows a snapshot is sent again
-//	handover.go    P5        who is offered the leadership; rollcall.go finds who answers
-//	transfer.go    P5        a transfer of leadership that does not end
-//	succession.go  a leader whose process ended is followed at once, before any timeout
-//	silence.go     P40       a leader that a majority no longer hears is followed in the same way
-//	leaderlease.go P41       a busy follower or a stuck connection does not end the leader's lease
-//	timing.go      P34       raft's timeouts, and the node's own patience; roundtrips.go measures the links
-//	campaign.go    a node without a leader asks for pre-votes before raft would
-//	fillappend.go  a follower that is behind gets many small entries in one append
-//	stall.go       P16       a call of a store that lasts too long
-//	space.go       P16       a volume with little space
-//	snapsend.go    P22       a snapshot that cannot be sent
-//	storage.go     P19, P20  the bolt files and their options
-//	snapahead.go   P21       the newest snapshot is checked while the log is
-//	skim.go        raft's pass over the log at the start reads no commands
-//	logstore.go    P31       the two ways to keep the log; convert.go: from one to the other
-//	boltsize.go    a bolt file that was cut short or damaged: bbolt would end in SIGBUS or a panic
-//	bootstrap.go   P26       intent and first entry
-//	membership.go  P5, P25
-//	status.go      P15       how far back the log reaches, and what a restore takes
-//	digest.go      the second line behind all of them: nodes that differ are found and stopped
-//	lostwrites.go  a leader that lacks committed entries is refused; committed.go: which those are
-//	node.go        P15, P34, P37: every setting of the library in raftConfig
+// Between raft and its stores and transport stand guards, each against one behaviour of the library.
+// docs/internals/guards.md explains their P numbers. Each subject names the files to read first.
+//
+//   - Writes wait in a bounded queue and get board time (P9, P10, P35): propose.go, queue.go, clock.go.
+//   - A read waits until a majority has answered something that was sent later (P2, P6): read.go, fence.go.
+//   - A leader opens, keeps and hands over its term (P5, P7, P8, P23, P41): lead.go, leaderlease.go, handover.go.
+//   - Followers replace a dead or silent leader before raft would (P40): succession.go, silence.go.
+//   - Replication adapts to far and lagging peers (P1, P24, P27, P28, P32): transport.go, pipeline.go.
+//   - The stores stop the node when a disk fails (P3, P16 to P20, P31): storage.go, guards.go, stall.go.
+//   - Snapshots are taken, sent and installed (P4b, P4d, P22): snapwhen.go, snapsend.go, restore.go.
+//   - A start checks the data before raft sees it (P4c, P21): recovery.go.
+//   - Nodes found, join, leave and recover a cluster (P25, P26): bootstrap.go, membership.go, refound.go.
+//   - Nodes notice differing states and lost commits, and stop: digest.go, lostwrites.go.
+//   - raftConfig holds every setting of the library (P15, P34, P37): node.go, timing.go.
+//
+// # Tests
+//
+// Package nodetest runs clusters in virtual time. Add -tags long for the slow tests:
+//
+//	go test ./node/...
 //
 // # Where the time goes
 //

@@ -13,26 +13,25 @@
 // it is applied. Check, Permit and the other stages ask the descriptor. They must answer for every command, so
 // this package also describes the operations whose functions are in phase, steer, transcript and files.
 //
-// The files:
+// # Subjects
 //
-//	operation.go, operations.go               what a descriptor says; the list of all descriptors
-//	cluster.go, credential.go                 nodes and the feature level; who is let in
-//	check.go, json.go, line.go, limits.go     what is refused without a state: shape, grammar, encoding, size
-//	permit.go, kept.go, recall.go             roles; identities, and answers that are given again
-//	entry.go, txn.go, cite.go                 set, append, delete; several at once; citations, invalidation
-//	lease.go, queue.go, fence.go, expire.go   claim to complete; claim_next; the one check; what time ends
-//	enqueue.go, backlog.go, needs.go          posting items; resuming a list; prerequisites
-//	requeue.go, stuck.go, heldback.go         bringing an item back; waiting in vain; claims under queue rules
-//	steering.go, item.go                      the commands of package steer, and what they do to one item
-//	partial.go, progress.go, purge.go         partial work; counts and results; removing finished items
-//	lane.go, endings.go                       lanes of idempotency keys; telling a loop of lost leases
-//	archive.go, uncounted.go                  answers about archiving, and about lines that did not count
-//	loop.go                                   open, keepalive, close
-//	note.go, receipt.go                       what refusals leave behind; who read what
-//	manage.go, fork.go, restore.go            boards as a whole
-//	phase.go, lock.go, members.go             what package phase needs of this one
-//	read.go, past.go, content.go, diff.go     gets and lists; at a rev; as text; between two revs
-//	leases.go, feed.go, trace.go              leases, events, what rests on what
-//	stats.go, why.go                          numbers and advice; how a key stands
-//	text.go                                   what a Result says in words
+// Each subject names the files to read first.
+//
+//   - Every command is described, checked, permitted and remembered: operation.go, check.go, permit.go, kept.go.
+//   - Keys are written alone or together, with citations and files: entry.go, txn.go, cite.go, attach.go.
+//   - Loops hold leases, which fence writes and expire: loop.go, lease.go, fence.go, expire.go.
+//   - Items are posted, claimed, steered and removed: enqueue.go, queue.go, steering.go, purge.go.
+//   - Workers wait for items, take batches and report: serve.go, workbatch.go, report.go.
+//   - Triggers post items, and reviews decide what lands: trigger.go, review.go.
+//   - Agents lock paths and read messages: pathlock.go, inbox.go.
+//   - Phases, the transcript and shared files have their descriptors here: phase.go, message.go, file.go.
+//   - Operators manage boards, nodes and credentials: manage.go, restore.go, cluster.go, credential.go.
+//   - Reads return records and events, or explain them: read.go, feed.go, trace.go, why.go.
+//   - A Result is put into words: text.go.
+//
+// # Tests
+//
+// The scripts and models of package fsm test most operations, so run both:
+//
+//	go test ./fsm/board ./fsm
 package board
