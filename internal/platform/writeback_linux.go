@@ -18,7 +18,9 @@ func Uncache(f *os.File, offset, length int64) error {
 	switch err := unix.SyncFileRange(int(f.Fd()), offset, length, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); {
 	case err == nil:
 		_ = unix.Fadvise(int(f.Fd()), offset, length, unix.FADV_DONTNEED)
-	case !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, unix.EPERM): // a sandbox may lack or forbid the call
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, os.ErrPermission), errors.Is(err, unix.EINVAL), errors.Is(err, unix.EINTR):
+	// A sandbox may lack or forbid the call, which says nothing about the disk.
+	default:
 		return &os.PathError{Op: "write", Path: f.Name(), Err: err}
 	}
 	return nil

@@ -88,7 +88,7 @@ func TestALostFileIsNamedAndTheSameContentRepairsIt(t *testing.T) {
 
 func TestTheStatusShowsALostFileUntilItIsBackOrUnused(t *testing.T) {
 	onEitherStore(t, func(t *testing.T) {
-		store, data := newStore(t), []byte("sound")
+		store, data := newStore(t), content(1, 600<<10) // a recheck continues at the last of its three blocks
 		f := start(t, store, store, store)
 		f.put("facts/a", data)
 		for i, mend := range []func(){
@@ -99,7 +99,7 @@ func TestTheStatusShowsALostFileUntilItIsBackOrUnused(t *testing.T) {
 			},
 		} {
 			f.eventually("the content is stored once", func() bool { return len(f.objects("parts")) == 1 })
-			noError(f.store.Put(f.ctx, f.objects("parts")[0], []byte("wrong")))
+			noError(f.store.Put(f.ctx, f.objects("parts")[0], append(slices.Clone(data[:len(data)-5]), "wrong"...)))
 			if i == 0 {
 				f.get(0, "facts/a", 0, 0)
 			} else {

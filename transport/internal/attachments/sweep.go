@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	sweepPause     = time.Second            // the least
-	sweepRestRatio = 50                     // a sweep reads the record of every file, so it rests so many times as long
-	forcedPause    = 100 * time.Millisecond // the least between sweeps that refused uploads ask for
-	retryPause     = 10 * time.Second
-	missingPause   = time.Hour // before the leader looks again for restored files that it did not find
-	sweepBatch     = 256
+	sweepPause         = time.Second            // the least
+	sweepRestRatio     = 50                     // a sweep reads the record of every file, so it rests so many times as long
+	forcedPause        = 100 * time.Millisecond // the least between sweeps that refused uploads ask for
+	longestForcedPause = 5 * time.Second
+	retryPause         = 10 * time.Second
+	missingPause       = time.Hour // before the leader looks again for restored files that it did not find
+	sweepBatch         = 256
 )
 
 // Run does the leader's work until ctx ends.
@@ -86,16 +87,14 @@ func (s *Service) proposeSweeps(ctx context.Context, sweeps ...*boardpb.Attachme
 	return nil
 }
 
-// sweepNow makes the boards' totals exact, unless that would take a long wait. Callers that come together share one sweep.
+// sweepNow makes the boards' totals exact. Callers that come together share one sweep.
 func (s *Service) sweepNow(ctx context.Context) error {
 	s.sweeping.expire()
 	return s.sweeping.result(ctx)
 }
 
 func (s *Service) sweepOnce(ctx context.Context) error {
-	if rest := time.Until(s.nextSweep); rest > sweepPause {
-		return nil // the leader's own sweep will make the room
-	} else if err := concurrent.Sleep(ctx, rest); err != nil {
+	if err := concurrent.Sleep(ctx, time.Until(s.nextSweep)); err != nil {
 		return err
 	}
 	view, err := s.freshView(ctx)
@@ -104,7 +103,7 @@ func (s *Service) sweepOnce(ctx context.Context) error {
 	}
 	began := time.Now()
 	sweeps, _ := board.PlanSweep(view, view.T())
-	s.nextSweep = time.Now().Add(max(forcedPause, sweepRestRatio*time.Since(began)))
+	s.nextSweep = time.Now().Add(min(max(forcedPause, sweepRestRatio*time.Since(began)), longestForcedPause))
 	return s.proposeSweeps(ctx, sweeps...)
 }
 
