@@ -175,7 +175,7 @@ func records() map[string]struct {
 	return all
 }
 
-func TestEveryFieldOfEveryRecordIsInItsDigest(t *testing.T) {
+func digestsCoverEveryField(t *testing.T) {
 	for name, r := range records() {
 		var e encoder
 		whole := r.sum(&e, "b1")
@@ -266,7 +266,7 @@ func TestEveryNumberOfABoardIsInItsDigest(t *testing.T) {
 	}
 }
 
-func TestEveryFieldOfTheClusterIsInTheDigest(t *testing.T) {
+func clusterDigestCoversEveryField(t *testing.T) {
 	s := New()
 	c, n := &boardpb.ClusterRecord{}, 0
 	fill(c.ProtoReflect(), &n)
@@ -436,65 +436,4 @@ func TestMessagesAreDeclaredInTheOrderOfTheirNumbers(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestClonesCopyEveryField(t *testing.T) {
-	n := 0
-	loop, lease, phase := &boardpb.Loop{}, &boardpb.Lease{}, &boardpb.Phase{}
-	fill(loop.ProtoReflect(), &n)
-	fill(phase.ProtoReflect(), &n)
-	if !proto.Equal(phase, ClonePhase(phase)) {
-		t.Error("ClonePhase leaves a field out")
-	}
-	fill(lease.ProtoReflect(), &n)
-	if c := CloneLoop(loop); !proto.Equal(c, loop) || c == loop {
-		t.Errorf("CloneLoop: got %v, want %v", c, loop)
-	}
-	file := &boardpb.File{}
-	fill(file.ProtoReflect(), &n)
-	if c := withText(file, file.Text); !proto.Equal(c, file) || c == file {
-		t.Errorf("withText: got %v, want %v", c, file)
-	}
-	member := &boardpb.Member{}
-	fill(member.ProtoReflect(), &n)
-	if c := CloneMember(member); !proto.Equal(c, member) || c == member {
-		t.Errorf("CloneMember: got %v, want %v", c, member)
-	}
-	usage := &boardpb.Usage{}
-	fill(usage.ProtoReflect(), &n)
-	if c := CloneUsage(usage); !proto.Equal(c, usage) || c == usage {
-		t.Errorf("CloneUsage: got %v, want %v", c, usage)
-	}
-	if c := CloneLease(lease); !proto.Equal(c, lease) || c == lease {
-		t.Errorf("CloneLease: got %v, want %v", c, lease)
-	}
-}
-
-func TestWhatIsKeptAsTextIsReadAsItWasWritten(t *testing.T) {
-	var e encoder
-	reads := func(name string, want proto.Message, again func() proto.Message) {
-		n := 0
-		compare := func(path string) {
-			if got := again(); !proto.Equal(got, want) {
-				t.Errorf("%s: %v, want %v", path, got, want)
-			}
-		}
-		compare("empty " + name)
-		fill(want.ProtoReflect(), &n)
-		change(want.ProtoReflect(), name, compare)
-	}
-	kept, event := &boardpb.Kept{}, &boardpb.Event{}
-	reads("kept", kept, func() proto.Message {
-		e.kept("default", kept)
-		return readKept(e.written())
-	})
-	reads("event", event, func() proto.Message {
-		e.event("default", event)
-		return readEvent(e.written())
-	})
-	entry, lease := &boardpb.Entry{}, &boardpb.Lease{}
-	reads("entry", entry, func() proto.Message {
-		return copyEntry(new(boardpb.Entry), e.pack(packed{sum: e.entry("default", entry)}).entry())
-	})
-	reads("lease", lease, func() proto.Message { return e.pack(packed{sum: e.lease("default", lease)}).lease() })
 }

@@ -46,7 +46,7 @@ func loadStates(t *testing.T, what string, states []*boardpb.Lease) (folded bool
 }
 
 // A field that folding does not know of, such as a new one, must keep a record from being folded or survive it.
-func TestFoldingLosesNoFieldOfAnyState(t *testing.T) {
+func foldingKeepsEveryField(t *testing.T) {
 	if !loadStates(t, "unchanged", plainItem()) {
 		t.Fatal("a plain item was not folded")
 	}

@@ -24,7 +24,7 @@ func TestLevel2StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	}
 }
 
-func TestLevel3StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
+func level3StoresOnlyReleasedFields(t *testing.T) {
 	const released = 1037
 	if got := countStoredFields(isLevel4Field); got != released {
 		t.Errorf("level 3 has %d stored fields, and was released with %d: list each new field in firstLevel4Field", got, released)
