@@ -7,6 +7,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/access"
 	"raftboard/cmd/raftboard/internal/agents"
+	"raftboard/cmd/raftboard/internal/backlog"
 	"raftboard/cmd/raftboard/internal/boards"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/cluster"
@@ -58,7 +59,8 @@ raftboard results 'claims/*'`,
 	a.g.Declare(root.PersistentFlags())
 	root.SetFlagErrorFunc(manual.FlagError)
 	for _, c := range slices.Concat(
-		data.Commands(a.g, a.console, a.remote), work.Commands(a.g, a.console, a.remote), steer.Commands(a.g, a.console, a.remote),
+		data.Commands(a.g, a.console, a.remote), backlog.Commands(a.g, a.console, a.remote),
+		work.Commands(a.g, a.console, a.remote), steer.Commands(a.g, a.console, a.remote),
 		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote), team.Commands(a.g, a.console, a.remote),
 		agents.Commands(a.g, a.console, a.remote, version()), boards.Commands(a.g, a.console, a.remote),
 		cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()),

@@ -312,7 +312,7 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
 	}
-	note = joinNotes(note, steeringNote(row, now), partialNote(l), attempttext.Landing(row.GetLanding(), attempttext.FewFiles),
+	note = attempttext.Join(note, steeringNote(row, now), partialNote(l), attempttext.Landing(row.GetLanding(), attempttext.FewFiles),
 		attempttext.Latest(row.GetRunning()))
 	ageText := ""
 	if age > 0 || word.Text == "held" {
@@ -347,7 +347,7 @@ func blockedNote(row *wirepb.LeaseRow) string {
 	} else if l.GetAwaiting() {
 		after = "after " + board.SomeOf(l.GetAfter(), uint64(len(l.GetAfter())))
 	}
-	return joinNotes(needs, after)
+	return attempttext.Join(needs, after)
 }
 
 // steeringNote says what a rule, an assignment, a time limit or a retry means for an item that has not ended.
@@ -356,7 +356,7 @@ func steeringNote(row *wirepb.LeaseRow, now int64) string {
 	if s := l.Status(); s == boardpb.ItemStatus_ITEM_STATUS_DONE || s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED {
 		return ""
 	}
-	notes := []string{heldBackText(row.GetHeldBack(), row.GetRule())}
+	notes := []string{cli.HeldBackText(row.GetHeldBack(), row.GetRule())}
 	if l.GetAssignee() != "" {
 		notes = append(notes, "for "+l.GetAssignee())
 	}
@@ -364,9 +364,5 @@ func steeringNote(row *wirepb.LeaseRow, now int64) string {
 		left := max(0, l.GetAcquiredTMs()+limit-now)
 		notes = append(notes, fmt.Sprintf("time limit %s, %s left", render.Duration(limit), render.Duration(left)))
 	}
-	return joinNotes(append(notes, retriedText(l.GetRetried()))...)
-}
-
-func joinNotes(notes ...string) string {
-	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
+	return attempttext.Join(append(notes, retriedText(l.GetRetried()))...)
 }

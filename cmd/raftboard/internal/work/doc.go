@@ -1,3 +1,3 @@
-// Package work has the commands of the work queue: they post items, claim and settle them, run programs under
-// a lease, and collect the results. Package backlogfile reads their input files, and package job runs the programs.
+// Package work has the commands of a worker: they claim and settle items, and run programs under a lease.
+// Package job runs the programs, and package backlog posts the items and collects their results.
 package work

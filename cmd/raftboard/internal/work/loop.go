@@ -12,7 +12,6 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
 )
@@ -21,16 +20,11 @@ import (
 func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
 	answer, _ := a.remote.Describe(ctx) // the claim itself reports a failure
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
-		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || matches(ns.GetPattern(), key+pattern)) {
+		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || cli.Matches(ns.GetPattern(), key+pattern)) {
 			return time.Duration(ns.GetLeaseMs()) * time.Millisecond
 		}
 	}
 	return cli.CommonLease
-}
-
-func matches(pattern, key string) bool {
-	p, why := state.ParsePattern(pattern)
-	return why == "" && p.Match(key)
 }
 
 func (a *app) loopCommand() *cobra.Command {

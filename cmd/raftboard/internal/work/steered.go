@@ -1,9 +1,7 @@
 package work
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -11,7 +9,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
 )
 
 func declareTimeLimit(flags *pflag.FlagSet, limit *time.Duration) {
@@ -51,26 +48,4 @@ func steeredText(grant *boardpb.Result) (text string) {
 		}
 	}
 	return text
-}
-
-// heldBackText words the reason for which a rule allows no grant, or is "".
-func heldBackText(cause, rule string) string {
-	switch cause {
-	case "":
-		return ""
-	case "paused":
-		return "the queue " + rule + " is paused"
-	}
-	return "the queue " + rule + " is at its " + strings.ReplaceAll(cause, "_", " ")
-}
-
-// openText says why a command that is to end with the queue does not.
-func (a *app) openText(queue *wirepb.QueueAnswer) string {
-	pattern := ""
-	for _, row := range queue.GetRules() {
-		if row.GetRule().GetOpen() {
-			pattern = cmp.Or(pattern, row.GetRule().GetPattern())
-		}
-	}
-	return a.console.Hint("waiting: the queue is open, so more items are coming; to end that: {queue-finish $pattern}", cmp.Or(pattern, "PATTERN"))
 }

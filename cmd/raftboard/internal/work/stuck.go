@@ -7,6 +7,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 )
@@ -17,13 +18,13 @@ func (a *app) explainStuck(e *client.StuckError) error {
 	keys := map[boardpb.ItemStatus][]string{}
 	for _, item := range e.Causes {
 		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
-		fmt.Fprintf(&causes, "\n  %s: %s", item.GetKey(), render.Safe(stuckReason(item)))
+		fmt.Fprintf(&causes, "\n  %s: %s", item.GetKey(), render.Safe(cli.StuckReason(item)))
 	}
 	var steps []string
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	if len(parked) > 0 || e.Parked > 0 {
 		pattern := e.Pattern
-		if slices.ContainsFunc(parked, func(key string) bool { return !matches(e.Pattern, key) }) { // a prerequisite from another queue
+		if slices.ContainsFunc(parked, func(key string) bool { return !cli.Matches(e.Pattern, key) }) { // a prerequisite from another queue
 			pattern = "PATTERN"
 		}
 		retry := pattern
@@ -48,11 +49,4 @@ func (a *app) explainStuck(e *client.StuckError) error {
 	}
 	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(steps, "; "),
 		Msg: fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, &causes)}
-}
-
-func stuckReason(item *boardpb.Lease) string {
-	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
-		return "it comes after a pattern that no item has matched"
-	}
-	return item.GetReason()
 }

@@ -31,9 +31,9 @@ type app struct {
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
-	return []*cobra.Command{a.postCommand(), remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
+	return []*cobra.Command{remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
 		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
-		a.loopCommand(), a.runCommand(), a.needsCommand(), a.progressCommand(), a.landingCommand(), remote.NotingNested(a.resultsCommand()), remote.NotingNested(a.purgeCommand())}
+		a.loopCommand(), a.runCommand(), a.progressCommand(), a.landingCommand()}
 }
 
 // claimFlags are shared by claim and run.
@@ -271,9 +271,9 @@ After --force, the board refuses whatever the old holder still sends. With --gen
 lease only if it still has that generation.`,
 		Example: `LOOP=$(raftboard claim claims/lint -o 'template={{.loop}}')
 raftboard release claims/lint --loop $LOOP`,
-		Args: keyOrOwnItem,
+		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			key, postpones := keyOf(args), c.Flags().Changed("retry-after")
+			key, postpones := cli.KeyOf(args), c.Flags().Changed("retry-after")
 			switch {
 			case postpones && force:
 				return exitcode.Usagef("leave out one of them", "--force and --retry-after exclude each other")
@@ -311,9 +311,9 @@ defaults to the command's item. Its result then also gets the files in $RAFTBOAR
 stays unavailable, complete postpones that item and fails. Files that can never fit park it.`,
 		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
 raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
-		Args: keyOrOwnItem,
+		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			key := keyOf(args)
+			key := cli.KeyOf(args)
 			op := &boardpb.Complete{Key: key, Generation: lease.Of(key), ResultsKey: resultsKey, Cites: cites}
 			if result != "" {
 				v := cli.ValueFlags{Text: text, Field: "result"}
@@ -346,9 +346,9 @@ func (a *app) failCommand() *cobra.Command {
 Inside a command of work or run, KEY defaults to the command's item.`,
 		Example: `LOOP=$(raftboard claim claims/fetch -o 'template={{.loop}}')
 raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
-		Args: keyOrOwnItem,
+		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			did, key := "failed", keyOf(args)
+			did, key := "failed", cli.KeyOf(args)
 			if park {
 				if retryAfter != 0 {
 					return exitcode.Usagef("leave out one of them", "--park and --retry-after exclude each other")
@@ -394,21 +394,6 @@ func (a *app) unparkCommand() *cobra.Command {
 		}})
 	c.ValidArgsFunction = a.completer.Claims
 	return c
-}
-
-// keyOrOwnItem wants one key, which a command of work or run may leave out.
-func keyOrOwnItem(c *cobra.Command, args []string) error {
-	if len(args) == 0 && keyOf(args) == "" {
-		return exitcode.Usagef("name the item, such as claims/a", "%s takes a KEY outside a command of work or run, and in a batch", c.Name())
-	}
-	return cobra.MaximumNArgs(1)(c, args)
-}
-
-func keyOf(args []string) string {
-	if len(args) == 0 {
-		return cli.Getenv("RAFTBOARD_KEY")
-	}
-	return args[0]
 }
 
 // lease sends a command about one leased key and prints its answer.

@@ -149,7 +149,7 @@ func (d *workDisplay) progress(p client.WorkProgress) {
 	d.latest = p
 	d.explainWaiting(p)
 	counts := workCounts(p)
-	line := fmt.Sprintf("%s  running %d  %s", counts, p.Running, rateText(donePerSecond(p)))
+	line := fmt.Sprintf("%s  running %d  %s", counts, p.Running, cli.RateText(donePerSecond(p)))
 	switch {
 	case d.a.console.StderrTerminal && os.Getenv("TERM") != "dumb":
 		if width, _, err := term.GetSize(int(os.Stderr.Fd())); err == nil && width > 0 {
@@ -181,7 +181,7 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	paused := map[string]bool{}
 	for _, row := range p.Queue.GetRules() {
 		rule, cause := row.GetRule(), row.GetHoldsBack()
-		text := "waiting: " + heldBackText(cause, rule.GetPattern())
+		text := "waiting: " + cli.HeldBackText(cause, rule.GetPattern())
 		paused[text] = rule.GetPaused()
 		switch {
 		case cause == "" || p.Queue.GetCounts().GetReady() == 0:
@@ -194,7 +194,7 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	maps.DeleteFunc(d.explained, func(reason string, _ bool) bool { return strings.HasSuffix(reason, " is paused") && !paused[reason] })
 	// A last step is blocked for as long as the queue is open, so it does not count as something to do.
 	if n := p.Queue.GetCounts(); d.untilEmpty && p.Queue.GetOpen() && p.Running == 0 && p.Left() <= n.GetBlocked() {
-		once("open", d.a.openText(p.Queue))
+		once("open", d.a.console.OpenText(p.Queue))
 	}
 }
 
@@ -224,25 +224,13 @@ func donePerSecond(p client.WorkProgress) float64 {
 	return float64(p.Done) / max(p.Elapsed, time.Millisecond).Seconds()
 }
 
-// rateText picks a unit in which slow jobs do not show as 0.0.
-func rateText(rate float64) string {
-	switch {
-	case rate == 0 || rate >= 1:
-		return fmt.Sprintf("%.1f/s", rate)
-	case rate*60 >= 1:
-		return fmt.Sprintf("%.1f/min", rate*60)
-	default:
-		return fmt.Sprintf("%.1f/h", rate*3600)
-	}
-}
-
 // finish prints the summary, and turns the end of the work into the command's error.
 func (d *workDisplay) finish(err error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.draw("", "")
 	p := d.latest
-	text := fmt.Sprintf("%s  %s  in %s", workCounts(p), rateText(donePerSecond(p)), render.Duration(p.Elapsed.Milliseconds()))
+	text := fmt.Sprintf("%s  %s  in %s", workCounts(p), cli.RateText(donePerSecond(p)), render.Duration(p.Elapsed.Milliseconds()))
 	outcome := "ok"
 	var stuck *client.StuckError
 	switch {
@@ -270,7 +258,7 @@ func (d *workDisplay) finish(err error) error {
 	if p.Queue != nil {
 		parked := []render.Object{}
 		for _, item := range p.Queue.GetParked() {
-			cause := render.Obj("key", item.GetKey(), "reason", stuckReason(item))
+			cause := render.Obj("key", item.GetKey(), "reason", cli.StuckReason(item))
 			if item.Status() != boardpb.ItemStatus_ITEM_STATUS_PARKED {
 				cause = append(cause, render.Obj("status", item.Status().Word())...)
 			}

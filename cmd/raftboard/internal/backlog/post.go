@@ -1,4 +1,4 @@
-package work
+package backlog
 
 import (
 	"cmp"
@@ -138,7 +138,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		return err
 	}
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
-		if ns.GetMode() != boardpb.Mode_MODE_LEASED && matches(ns.GetPattern(), item.Key) {
+		if ns.GetMode() != boardpb.Mode_MODE_LEASED && cli.Matches(ns.GetPattern(), item.Key) {
 			return a.notLeased(ns)
 		}
 	}

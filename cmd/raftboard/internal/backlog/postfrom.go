@@ -1,4 +1,4 @@
-package work
+package backlog
 
 import (
 	"cmp"
@@ -280,7 +280,7 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postLi
 	defer a.console.ShowProgress("")
 	opts.Progress = func(p client.Posted) {
 		sent := p.New + p.Existing
-		progress.Update("posting: %d of %d rows, %s", sent, list.Len(), rateText(float64(sent)/time.Since(began).Seconds()))
+		progress.Update("posting: %d of %d rows, %s", sent, list.Len(), cli.RateText(float64(sent)/time.Since(began).Seconds()))
 	}
 	return check.board.PostFunc(ctx, list.Len(), list.item, opts)
 }

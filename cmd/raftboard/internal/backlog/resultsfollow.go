@@ -1,4 +1,4 @@
-package work
+package backlog
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 				"posted or retried; --until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)
 		}
 		if f.untilEmpty && queue.GetOpen() {
-			a.console.Warn("%s", a.openText(queue))
+			a.console.Warn("%s", a.console.OpenText(queue))
 		}
 	}
 	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) {

@@ -1,4 +1,4 @@
-package work
+package backlog
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attempttext"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -24,7 +25,7 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 	}
 	if client.MoreToCome(queue) {
 		if queue.GetOpen() {
-			a.console.Warn("%s", a.openText(queue))
+			a.console.Warn("%s", a.console.OpenText(queue))
 		}
 		waiting, cancel := context.WithTimeout(ctx, f.wait)
 		defer cancel()
@@ -58,12 +59,12 @@ func queueText(queue *wirepb.QueueAnswer) string {
 		notes[0] += fmt.Sprintf(", %d not done (%s)", notDone, statuses)
 	}
 	if i := slices.IndexFunc(queue.GetRules(), func(row *wirepb.RuleRow) bool { return row.HoldsBack != "" }); i >= 0 {
-		notes = append(notes, heldBackText(queue.Rules[i].HoldsBack, queue.Rules[i].Rule.GetPattern()))
+		notes = append(notes, cli.HeldBackText(queue.Rules[i].HoldsBack, queue.Rules[i].Rule.GetPattern()))
 	}
 	if queue.GetOpen() {
 		notes = append(notes, "the queue is open")
 	}
-	return joinNotes(notes...)
+	return attempttext.Join(notes...)
 }
 
 // namedReasons is how many items explainNotDone names.
@@ -85,7 +86,7 @@ func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern strin
 	}
 	text, first := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue)), ""
 	for _, item := range causes[:min(len(causes), namedReasons)] {
-		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, item.Status().Word(), render.Safe(stuckReason(item)))
+		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, item.Status().Word(), render.Safe(cli.StuckReason(item)))
 		first = cmp.Or(first, item.Key)
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text,

@@ -1,4 +1,4 @@
-package work
+package backlog
 
 import (
 	"context"
@@ -26,13 +26,13 @@ Inside a command of work or run, KEY defaults to the command's item.`,
 raftboard post claims/total '"add up"' --needs claims/part
 raftboard work claims/part --until-empty -- cat
 raftboard needs claims/total`,
-		Args: keyOrOwnItem,
+		Args: cli.KeyOrOwnItem,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			if form := a.console.Out.Form; !a.console.Out.Machine() {
 				defer func() { a.console.Out.Form = form }() // so that a refusal goes only to standard error
 				a.console.Out.Form = render.FormLines
 			}
-			list := &needsList{app: a, board: b, key: keyOf(args), printed: map[string]bool{}}
+			list := &needsList{app: a, board: b, key: cli.KeyOf(args), printed: map[string]bool{}}
 			return cli.Refused(list.printAll(ctx))
 		})})
 	c.ValidArgsFunction = a.completer.Claims

@@ -1,0 +1,3 @@
+// Package backlog has the commands that fill the work queue and collect its results: post, results, needs and purge.
+// Package backlogfile reads their input files, and package work has the commands that claim the items.
+package backlog

@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// Matches reports whether a pattern is valid and matches the key.
+func Matches(pattern, key string) bool {
+	p, why := state.ParsePattern(pattern)
+	return why == "" && p.Match(key)
+}
+
+// HeldBackText words the reason for which a rule allows no grant, or is "".
+func HeldBackText(cause, rule string) string {
+	switch cause {
+	case "":
+		return ""
+	case "paused":
+		return "the queue " + rule + " is paused"
+	}
+	return "the queue " + rule + " is at its " + strings.ReplaceAll(cause, "_", " ")
+}
+
+// StuckReason says why an item keeps its queue from finishing.
+func StuckReason(item *boardpb.Lease) string {
+	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		return "it comes after a pattern that no item has matched"
+	}
+	return item.GetReason()
+}
+
+// RateText picks a unit in which slow jobs do not show as 0.0.
+func RateText(rate float64) string {
+	switch {
+	case rate == 0 || rate >= 1:
+		return fmt.Sprintf("%.1f/s", rate)
+	case rate*60 >= 1:
+		return fmt.Sprintf("%.1f/min", rate*60)
+	default:
+		return fmt.Sprintf("%.1f/h", rate*3600)
+	}
+}
+
+// KeyOrOwnItem wants one key, which a command of work or run may leave out.
+func KeyOrOwnItem(c *cobra.Command, args []string) error {
+	if len(args) == 0 && KeyOf(args) == "" {
+		return exitcode.Usagef("name the item, such as claims/a", "%s takes a KEY outside a command of work or run, and in a batch", c.Name())
+	}
+	return cobra.MaximumNArgs(1)(c, args)
+}
+
+// KeyOf returns the key of a command whose arguments KeyOrOwnItem has checked.
+func KeyOf(args []string) string {
+	if len(args) == 0 {
+		return Getenv("RAFTBOARD_KEY")
+	}
+	return args[0]
+}
+
+// OpenText says why a command that is to end with the queue does not.
+func (con *Console) OpenText(queue *wirepb.QueueAnswer) string {
+	pattern := ""
+	for _, row := range queue.GetRules() {
+		if row.GetRule().GetOpen() {
+			pattern = cmp.Or(pattern, row.GetRule().GetPattern())
+		}
+	}
+	return con.Hint("waiting: the queue is open, so more items are coming; to end that: {queue-finish $pattern}", cmp.Or(pattern, "PATTERN"))
+}
