@@ -123,6 +123,18 @@ func TestColourIsAddedOnlyWhenAskedAndNeverCarriesTheMeaning(t *testing.T) {
 	}
 }
 
+func TestEachStyleKeepsItsEscapeSequence(t *testing.T) {
+	t.Setenv("NO_COLOR", "1") // the printer decides, not the library
+	for style, want := range map[render.Style]string{render.Plain: "x", render.Good: "\x1b[32mx\x1b[m", render.Warn: "\x1b[33mx\x1b[m",
+		render.Bad: "\x1b[31mx\x1b[m", render.Dim: "\x1b[2mx\x1b[m", render.Dim + 1: "x"} {
+		table := &render.Table{Columns: render.Cols("A"), Rows: [][]render.Cell{{{Text: "x", Style: style}}}}
+		got := printed(t, "table", render.View{Object: render.Object{}, Table: table}, func(p *render.Printer) { p.Terminal, p.Color = true, true })
+		if !strings.HasSuffix(got, "\n"+want+"\n") {
+			t.Errorf("style %d: got %q, want the row %q", style, got, want)
+		}
+	}
+}
+
 func TestNumbersArePlainAndExactBeyondTwoToThe53(t *testing.T) {
 	o := render.Obj("rev", uint64(1<<53+1), "rate", 0.25, "left_ms", int64(-1), "count", 7)
 	if got := printed(t, "json", render.View{Object: o},

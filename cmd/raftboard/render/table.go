@@ -3,9 +3,9 @@ package render
 import (
 	"io"
 	"strings"
-
-	"charm.land/lipgloss/v2"
 	"unicode/utf8"
+
+	"github.com/fatih/color"
 )
 
 // Style says what a cell means; the text must say it too.
@@ -149,16 +149,21 @@ func (p *paper) paint(c Cell) string {
 	if !p.color || c.Style == Plain {
 		return c.Text
 	}
-	style := lipgloss.NewStyle()
+	style := color.New()
+	style.EnableColor() // the caller has already weighed the terminal, NO_COLOR and --color
 	switch c.Style {
 	case Good:
-		style = style.Foreground(lipgloss.Color("2"))
+		style.Add(color.FgGreen)
 	case Warn:
-		style = style.Foreground(lipgloss.Color("3"))
+		style.Add(color.FgYellow)
 	case Bad:
-		style = style.Foreground(lipgloss.Color("1"))
+		style.Add(color.FgRed)
 	case Dim:
-		style = style.Faint(true)
+		style.Add(color.Faint)
+	default:
+		return c.Text
 	}
-	return style.Render(c.Text)
+	var start strings.Builder
+	style.SetWriter(&start)
+	return start.String() + c.Text + "\x1b[m" // the library's own endings differ from the one that scripts already strip
 }
