@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
+	"raftboard/internal/concurrent"
 )
 
 const (
@@ -64,7 +65,7 @@ func measureFailover(ctx context.Context, p store, how fault) (out outcome, err 
 	for i := range gapCallers {
 		writers.Go(func() { g.write(writing, work, i) }) // ends with stop
 	}
-	if err := pause(ctx, steadyTime); err != nil {
+	if err := concurrent.Sleep(ctx, steadyTime); err != nil {
 		return out, err
 	}
 	g.begin()
@@ -77,13 +78,13 @@ func measureFailover(ctx context.Context, p store, how fault) (out outcome, err 
 		if time.Since(struck) > gapWithin {
 			return out, errors.Join(errors.New("no write was acknowledged after the leader failed"), back(ctx))
 		}
-		if err := pause(ctx, lookEvery); err != nil {
+		if err := concurrent.Sleep(ctx, lookEvery); err != nil {
 			return out, err
 		}
 	}
 	stop()
 	_, out.gap = g.since(struck)
-	return out, errors.Join(pause(ctx, lostFor-time.Since(struck)), back(ctx))
+	return out, errors.Join(concurrent.Sleep(ctx, lostFor-time.Since(struck)), back(ctx))
 }
 
 // write goes on whatever happens, as callers do that want their write done.
@@ -94,19 +95,8 @@ func (g *gaps) write(ctx context.Context, work bench.Work, caller int) {
 		cancel()
 		if err == nil {
 			g.acknowledged()
-		} else if pause(ctx, time.Millisecond) != nil {
+		} else if concurrent.Sleep(ctx, time.Millisecond) != nil {
 			return
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

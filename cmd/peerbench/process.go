@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"raftboard/internal/concurrent"
 )
 
 const (
@@ -120,7 +122,7 @@ func await(ctx context.Context, otherwise string, try func(context.Context) erro
 		if time.Now().After(deadline) {
 			return fmt.Errorf("%s within %v (--keep keeps the logs): %w", otherwise, startWithin, err)
 		}
-		if err := pause(ctx, lookEvery); err != nil {
+		if err := concurrent.Sleep(ctx, lookEvery); err != nil {
 			return err
 		}
 	}

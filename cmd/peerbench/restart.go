@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"raftboard/internal/concurrent"
 )
 
 const fillCallers = 128 // who make the writes that a node has to have again
@@ -33,7 +35,7 @@ func (r *runner) restart(ctx context.Context, p store) (out outcome, err error) 
 	if err != nil {
 		return out, err
 	}
-	if err := pause(ctx, 5*time.Second); err != nil { // an election, and what the clients do about it
+	if err := concurrent.Sleep(ctx, 5*time.Second); err != nil { // an election, and what the clients do about it
 		return out, err
 	}
 	began := time.Now()

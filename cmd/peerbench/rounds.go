@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
+	"raftboard/internal/concurrent"
 )
 
 // options of a run.
@@ -203,7 +204,7 @@ func (r *runner) undisturbed(ctx context.Context, s system, work string, callers
 func (r *runner) idle(ctx context.Context) error {
 	const window = 150 * time.Millisecond
 	before := r.spent()
-	if err := pause(ctx, window); err != nil {
+	if err := concurrent.Sleep(ctx, window); err != nil {
 		return err
 	}
 	if used := r.spent().mine - before.mine; used > window/5 {

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/inprocess"
 	"raftboard/internal/planted"
 	"raftboard/internal/stepkey"
@@ -151,7 +152,7 @@ func cleanUpAfter(request context.Context, work func(context.Context)) {
 		defer done()
 		work(ctx)
 	}()
-	pause(ctx, cleanUpWait)
+	_ = concurrent.Sleep(ctx, cleanUpWait)
 }
 
 func interruption(what string) error {
@@ -220,7 +221,7 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 					Message: "nothing was granted within the wait", Hint: c.verb() + " again"}, nil
 			}
 		}
-		if !pause(ctx, 4*shortestPause-time.Since(sent)) { // a node that is stopping answers at once
+		if concurrent.Sleep(ctx, 4*shortestPause-time.Since(sent)) != nil || ctx.Err() != nil { // a node that is stopping answers at once
 			return nil, errors.Join(err, ctx.Err())
 		}
 	}
@@ -273,7 +274,7 @@ func (c *claim) leaveLine(ctx context.Context) (*boardpb.Result, error) {
 func (c *claim) abandon(ctx context.Context, granted *boardpb.Result) {
 	if granted == nil && c.WaitMs > 0 {
 		left, err := c.leaveLine(ctx)
-		if errors.Is(err, client.ErrNotFound) && pause(ctx, time.Second) { // the cancellation may have overtaken the claim
+		if errors.Is(err, client.ErrNotFound) && concurrent.Sleep(ctx, time.Second) == nil { // the cancellation may have overtaken the claim
 			left, _ = c.leaveLine(ctx)
 		}
 		if left.GetOutcome() != boardpb.Outcome_OUTCOME_OK {

@@ -43,7 +43,7 @@ func CancelOnInterrupt(ctx context.Context, b *client.Board, loop, key string) (
 		// The cancellation may overtake the command, and the board then knows no such wait.
 		for delay := 5 * time.Millisecond; ; delay = min(2*delay, time.Second) {
 			_, err := send(ctx, b, loop, "", &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}})
-			if err == nil || !pause(ctx, delay) {
+			if err == nil || concurrent.Sleep(ctx, delay) != nil {
 				return
 			}
 		}

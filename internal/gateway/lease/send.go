@@ -19,12 +19,3 @@ const (
 func send(ctx context.Context, b *client.Board, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {
 	return b.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Loop: loop, Op: cmd.Op})
 }
-
-// pause reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}

@@ -175,7 +175,7 @@ func (a *Agent) awaitNews(ctx context.Context, opts client.NewsOptions) bool {
 	b := a.board()
 	answer, _, err := b.News(ctx, opts)
 	for ; passes(err); answer, _, err = b.News(ctx, opts) {
-		if !pause(ctx, time.Second) {
+		if concurrent.Sleep(ctx, time.Second) != nil {
 			return false
 		}
 	}
@@ -190,9 +190,6 @@ func (a *Agent) awaitNews(ctx context.Context, opts client.NewsOptions) bool {
 func passes(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
 }
-
-// pause reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool { return concurrent.Sleep(ctx, d) == nil }
 
 // untilNews is the context for a read that waits. It ends when fresh news comes.
 func untilNews(ctx context.Context) (context.Context, context.CancelFunc) {

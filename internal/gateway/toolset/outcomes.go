@@ -136,7 +136,7 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 		if over, err := isOver(ctx); err != nil || over {
 			return err
 		}
-		pause(ctx, recountEvery)
+		_ = concurrent.Sleep(ctx, recountEvery)
 		select {
 		case <-changed:
 		case err := <-failed:
