@@ -12,11 +12,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Each pattern is a constant: what a note may name. People paste these into a shell.
-var (
-	commitForm = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})?$`)
-	refForm    = regexp.MustCompile(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
-)
+// refForm is a constant: the refs that a note may name. People paste these into a shell.
+var refForm = regexp.MustCompile(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
 
 // landingsOf describes the attempts at an item that have a note, the newest first.
 func landingsOf(b *state.Board, key string) (all []*wirepb.Landing) {
@@ -57,7 +54,7 @@ func completed(l *boardpb.Lease, generation uint64) bool {
 func landingOf(l *boardpb.Lease, stored *boardpb.ReviewNote) *wirepb.Landing {
 	const maxFiles, maxName, maxProblem, maxRef = 100, 256, 1024, 2048
 	var note landnote.Note
-	if json.Unmarshal(stored.Note, &note) != nil || note.Branch == "" || !commitForm.MatchString(note.Commit) ||
+	if json.Unmarshal(stored.Note, &note) != nil || note.Branch == "" || note.Commit != "" && !landnote.IsCommit(note.Commit) ||
 		len(note.Ref) > maxRef || !refForm.MatchString(note.Ref) {
 		return nil
 	}

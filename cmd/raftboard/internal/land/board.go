@@ -29,10 +29,14 @@ type tip struct {
 	stored []byte // nil if the board has no tip
 }
 
+func (b *Branch) readPointer(ctx context.Context, pointer string) ([]byte, error) {
+	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: pointer + b.Name}, client.ReadOptions{})
+	return got.GetPointer().GetValue(), err
+}
+
 func (b *Branch) readTip(ctx context.Context) (t tip, err error) {
-	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: tipPointer + b.Name}, client.ReadOptions{})
-	stored := got.GetPointer().GetValue()
-	if json.Unmarshal(stored, &t) != nil || !commitForm.MatchString(t.Commit) {
+	stored, err := b.readPointer(ctx, tipPointer)
+	if json.Unmarshal(stored, &t) != nil || !landnote.IsCommit(t.Commit) {
 		t = tip{}
 	}
 	t.stored = stored
@@ -129,8 +133,8 @@ func (e *StoppedError) Error() string {
 
 // ask puts one question to a person, however many workers meet the problem with that id.
 func (b *Branch) ask(ctx context.Context, id, problem string) error {
-	got, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: askedPointer + b.Name}, client.ReadOptions{})
-	asked, this := got.GetPointer().GetValue(), asJSON(shortHash(id, b.Board.Incarnation()))
+	asked, err := b.readPointer(ctx, askedPointer)
+	this := asJSON(shortHash(id, b.Board.Incarnation()))
 	if err != nil || string(asked) == string(this) {
 		return err
 	}

@@ -27,7 +27,7 @@ func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 	if ending := last.ending(item.Lease); note.Next != nil && (ending == boardpb.EndedBy_ENDED_BY_FAILED || ending == boardpb.EndedBy_ENDED_BY_RELEASED) {
 		work = note.Next
 	}
-	if work == nil || note.Branch != a.Name || !commitForm.MatchString(work.Commit) {
+	if work == nil || note.Branch != a.Name || !landnote.IsCommit(work.Commit) {
 		return nil
 	}
 	if kind, id := parseAttemptRef(work.Ref); kind != workRefs || id.Key != a.id.Key {

@@ -121,9 +121,9 @@ func (b *Branch) Forget(ctx context.Context) (State, error) {
 	if err != nil {
 		return s, err
 	}
-	asked, _, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: askedPointer + b.Name}, client.ReadOptions{})
+	asked, err := b.readPointer(ctx, askedPointer)
 	if err == nil {
-		err = b.apply(ctx, b.move(tipPointer, s.tip.stored, nil), b.move(askedPointer, asked.GetPointer().GetValue(), nil))
+		err = b.apply(ctx, b.move(tipPointer, s.tip.stored, nil), b.move(askedPointer, asked, nil))
 	}
 	if err != nil {
 		return s, err

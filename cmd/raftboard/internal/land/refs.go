@@ -45,11 +45,8 @@ func (id attemptID) inRef() string {
 	return fmt.Sprintf("%s@%d", &name, id.Generation)
 }
 
-// constant: the forms of what the board says about Git. No other text of it reaches a command line.
-var (
-	commitForm     = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
-	attemptRefForm = regexp.MustCompile(`^refs/raftboard/[0-9a-f]{12}/(land/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
-)
+// constant: the form of a ref. Of what the board says, only such refs and the names of commits reach a command line.
+var attemptRefForm = regexp.MustCompile(`^refs/raftboard/[0-9a-f]{12}/(land/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
 
 // parseAttemptRef returns the kind "" unless the ref is that of a landing or of saved work.
 func parseAttemptRef(ref string) (kind string, id attemptID) {

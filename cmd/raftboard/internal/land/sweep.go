@@ -13,6 +13,7 @@ import (
 
 	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/landnote"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -127,7 +128,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 
 // isMerged is false for a done item that a person has resumed without.
 func (b *Branch) isMerged(ctx context.Context, v view, landed string) bool {
-	if !commitForm.MatchString(landed) { // it changed nothing
+	if !landnote.IsCommit(landed) { // it changed nothing
 		return true
 	}
 	found, _ := b.clone.contains(ctx, v.head, landed)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/mcpconfig"
 )
 
 // tree is a linked work tree. Its exported fields are its record, from which another worker can save and remove it.
@@ -97,10 +98,6 @@ func (t *tree) inSubmodules(ctx context.Context, line string) (string, error) {
 	return t.git.run(ctx, "submodule", "foreach", "--quiet", "--recursive", line)
 }
 
-// constant: where agent hosts look for a project's bridge and hooks.
-var hostSettings = []string{".mcp.json", ".claude/settings.json", ".claude/settings.local.json", ".codex/config.toml", ".gemini/settings.json",
-	"opencode.json", "opencode.jsonc", ".cursor/mcp.json", ".vscode/mcp.json"}
-
 // copySettings brings the hosts' settings that the user has not committed. It follows no link out of the tree.
 func (t *tree) copySettings(ctx context.Context) error {
 	root, err := os.OpenRoot(t.Dir)
@@ -109,7 +106,7 @@ func (t *tree) copySettings(ctx context.Context) error {
 	}
 	defer func() { _ = root.Close() }()
 	for _, dir := range slices.Compact([]string{"", t.clone.subdir}) {
-		for _, name := range hostSettings {
+		for _, name := range mcpconfig.ProjectFiles() {
 			name = dir + name
 			content, err := os.ReadFile(filepath.Join(t.clone.dir, name))
 			if err != nil {

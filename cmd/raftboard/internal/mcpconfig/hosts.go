@@ -54,6 +54,20 @@ func Hosts() []Host {
 	}
 }
 
+// ProjectFiles lists where the hosts look for a project's bridge and hooks, with slashes.
+func ProjectFiles() (files []string) {
+	for _, h := range Hosts() {
+		files = append(files, strings.TrimPrefix(h.File, "~/")) // Codex also reads its file below a project
+		switch h.Name {
+		case "claude-code":
+			files = append(files, SharedHookFile, HookFile)
+		case "opencode":
+			files = append(files, h.File+"c")
+		}
+	}
+	return files
+}
+
 // Path finds the file that the host reads when it starts in the working directory.
 func (h Host) Path() (string, error) {
 	switch h.Name {
