@@ -5,7 +5,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -101,7 +100,7 @@ func TestT73EveryEndpointIsNamedWithItsCause(t *testing.T) {
 	}
 }
 
-// A port on which somebody listens who is no node: no success, and an answer within a bound (4 s on an idle machine).
+// A program that is no node listens on the port. TestACommandGivesUpSoonWithoutANode checks how long the answer takes.
 func TestT73AListenerThatIsNoNodeIsNoNode(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -119,10 +118,9 @@ func TestT73AListenerThatIsNoNodeIsNoNode(t *testing.T) {
 			c.Close()
 		}
 	}()
-	began := time.Now()
 	_, stderr, status := raftboard(t, t.TempDir(), nil, "get", "facts/a", "--endpoints", l.Addr().String())
-	if status != 5 || !strings.Contains(stderr, l.Addr().String()) || time.Since(began) > 9*time.Second {
-		t.Errorf("status %d after %v: %s", status, time.Since(began), stderr)
+	if status != 5 || !strings.Contains(stderr, l.Addr().String()) {
+		t.Errorf("status %d: %s", status, stderr)
 	}
 }
 

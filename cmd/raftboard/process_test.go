@@ -179,15 +179,15 @@ func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 	call("post", "claims/k1", "1")
 	holder := launch(t, "run", "--claim", "claims/k1", "--ttl", "2s", "--endpoints", endpoint, "--", "sleep", "3600")
 	holder.says("claimed claims/k1")
-	began := time.Now()
 	syscall.Kill(-holder.cmd.Process.Pid, syscall.SIGKILL)
-	call("watch", "claims/k1", "--kinds", "release,lease_expired", "--count", "1", "--from", "1") // the guard usually releases it first
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("the lease of 2 s ended after %v", took)
-	}
+	// A longer lease that begins after the kill is the clock: when it ends, the holder's must have ended.
+	call("post", "claims/clock", "1")
+	call("claim", "claims/clock", "--ttl", "3s")
+	call("watch", "claims/clock", "--kinds", "lease_expired", "--count", "1", "--from", "1")
 	if said := call("claim", "claims/k1", "--ttl", "60s"); !strings.Contains(said, "generation 2 ") {
 		t.Errorf("%s", said)
 	}
+	call("watch", "claims/k1", "--kinds", "release,lease_expired", "--count", "1", "--from", "1") // the guard usually releases it first
 }
 
 // T-13 for a desk: of a writer that is killed while it speaks, what was acknowledged is there once, and of the rest

@@ -61,20 +61,18 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 		}
 		dir := dirs[n%len(dirs)]
 		n++
-		began := time.Now()
-		stdout, stderr, status := raftboard(t, dir, []string{"RAFTBOARD_ENDPOINTS=" + addr}, strings.Fields(line)...)
+		// A verb that kept trying until its timeout, or waited for a leader, would outlast the test.
+		env := []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=24h", "RAFTBOARD_LEADER_WAIT=24h"}
+		stdout, stderr, status := raftboard(t, dir, env, strings.Fields(line)...)
 		if name == "txn" { // its input is looked at first
 			if status != 7 {
 				t.Errorf("txn of nothing: status %d, %s", status, stderr)
 			}
 			continue
 		}
-		if status != 5 || !strings.Contains(stderr, addr+": connection refused") || !strings.Contains(stderr,
+		if status != 5 || !strings.Contains(stderr, "no node can be reached: "+addr+": connection refused") || !strings.Contains(stderr,
 			"\nhint: ") || stdout != "" {
 			t.Errorf("%s: status %d, stdout %q, stderr %q", line, status, stdout, stderr)
-		}
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("%s took %v", line, took)
 		}
 	}
 	for _, dir := range dirs {

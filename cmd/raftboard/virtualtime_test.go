@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/transport/clustertest"
@@ -22,6 +23,32 @@ func runOnVirtualTime(t *testing.T, c *clustertest.Cluster, args ...string) (str
 	root.SetOut(&stdout)
 	err := root.ExecuteContext(t.Context())
 	return stdout.String() + stderr.String(), err
+}
+
+func TestACommandGivesUpSoonWithoutANode(t *testing.T) {
+	t.Setenv("RAFTBOARD_PROFILE", "none")
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		closed, web := c.Members[0].Host+":81", c.Members[0].Host+":80"
+		l, err := c.Net.Listen(web)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = l.Close() }()
+		go func() {
+			for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+				_, _ = conn.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
+				_ = conn.Close()
+			}
+		}()
+		for addr, limit := range map[string]time.Duration{closed: time.Second, web: 5 * time.Second} {
+			began := time.Now()
+			_, err := runOnVirtualTime(t, c, "get", "facts/a", "--as", "ann", "--endpoints", addr)
+			if took := time.Since(began); exitcode.From(err) != exitcode.Unavailable || took > limit {
+				t.Errorf("%s: want unavailable within %v, got %v after %v", addr, limit, err, took)
+			}
+		}
+	})
 }
 
 func TestTheCheckIsCriticalAsSoonAsTheMajorityIsLost(t *testing.T) {
