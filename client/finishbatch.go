@@ -90,6 +90,7 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 			taken()
 		}
 		running.Go(func() {
+			growStack(i)
 			attempts[i] = end(i)
 			if lease.ticket.CompareAndSwap(&tickets[i], nil) {
 				taken()
@@ -117,6 +118,15 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 	}
 	running.Wait()
 	return attempts
+}
+
+// growStack gives a new goroutine the stack that ending a lease needs, while there is next to nothing to copy.
+// Growing it a dozen calls deep would take a tenth of a batch worker's time. The index keeps the compiler from dropping the array.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [5 << 10]byte
+	return frame[i%len(frame)]
 }
 
 // submit sends a command under this lease, as a step of a batch if the lease has a ticket for one.
