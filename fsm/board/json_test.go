@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf8"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 func TestT65T66JSONIsRefusedWithThePlaceOfTheFault(t *testing.T) {
@@ -146,11 +146,12 @@ func TestT66EveryPositionOfADuplicateNameIsFoundInALargeObject(t *testing.T) {
 
 func TestT66DeepNestingIsRefusedAtOnceWithFlatMemory(t *testing.T) {
 	for _, unit := range []string{"[", `{"a":`, `[{"a":`} {
-		deep := []byte(strings.Repeat(unit, 100_000))
-		start := time.Now()
-		code, _, _ := board.CheckJSON(deep)
-		if took := time.Since(start); code != boardpb.Code_CODE_BAD_REQUEST || took > 50*time.Millisecond {
-			t.Errorf("%q × 100,000: got %v after %v", unit, code, took)
+		// A check that first went through the whole value would answer bad_encoding for the last byte.
+		deep := []byte(strings.Repeat(unit, 100_000) + "\xff")
+		code, at, _ := board.CheckJSON(deep)
+		opened := bytes.Count(deep[:at], []byte("[")) + bytes.Count(deep[:at], []byte("{"))
+		if code != boardpb.Code_CODE_BAD_REQUEST || opened != state.MaxDepth {
+			t.Errorf("%q × 100,000: got %v after %d brackets, want bad_request after %d", unit, code, opened, state.MaxDepth)
 		}
 		allocated := testing.Benchmark(func(b *testing.B) {
 			for b.Loop() {
