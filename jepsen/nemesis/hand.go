@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/internal/concurrent"
 	"raftboard/jepsen/history"
 	wirepb "raftboard/transport/pb"
 )
@@ -258,13 +259,4 @@ func (h *Hand) watchLeader(ctx context.Context) func() string {
 func join(parts ...string) string { return strings.Join(parts, "; ") }
 
 // rest waits, unless ctx ends first: then it is false.
-func rest(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func rest(ctx context.Context, d time.Duration) bool { return concurrent.Sleep(ctx, d) == nil }

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/jepsen/history"
 	wirepb "raftboard/transport/pb"
 )
@@ -101,16 +102,7 @@ const defaultPace = 60 * time.Millisecond
 func (e Env) dice(client int) *rand.Rand { return rand.New(rand.NewPCG(e.Seed, uint64(client))) }
 
 // rest waits, unless ctx ends first: then it is false.
-func rest(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func rest(ctx context.Context, d time.Duration) bool { return concurrent.Sleep(ctx, d) == nil }
 
 // call records one operation: it begins, runs do, and ends with what do was told.
 func (e Env) call(ctx context.Context, op history.Op, do func(context.Context) (*boardpb.Result, error)) (*boardpb.Result, error) {
