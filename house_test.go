@@ -97,7 +97,7 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":     {},
 		"fsm/pb":           {},
-		"fsm/state":        {"fsm/pb", "fsm/internal/budget", "internal/attachname"},
+		"fsm/state":        {"fsm/pb", "fsm/internal/budget", "internal/triggerinput"},
 		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/attachname"},
 		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
@@ -145,7 +145,10 @@ func mayImport() map[string][]string {
 		"fsm/internal/attempts":        {"fsm/pb", "fsm/state", "internal/logtail"},
 		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
 		"internal/attachname":          {},
-		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board"},
+		"internal/triggerinput":        {},
+		"fsm/internal/filelist":        {"fsm/pb", "internal/attachname"},
+		"fsm/internal/leaseinfo":       {"fsm/pb"},
+		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/triggerinput"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
@@ -209,7 +212,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", "internal/attachname", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", "internal/attachname", "internal/triggerinput", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

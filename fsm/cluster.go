@@ -47,7 +47,7 @@ func (m *machine) onCluster(c *boardpb.Command) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	if r = cmp.Or(board.Permit(c), board.DisturbsJob(s, c), board.PutOffManaging(s, c)); r == nil {
+	if r = cmp.Or(board.Permit(c), board.DisturbsJob(s, c), putOffManaging(s, c)); r == nil {
 		if tick := c.GetTick(); tick != nil {
 			m.settleAll()
 			s.Budget().Unbounded(func() { m.advanceJob(tick) })

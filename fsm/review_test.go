@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/internal/attempts"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -154,14 +155,14 @@ func TestAnOfferThatTheReserveTookCanBeCompleted(t *testing.T) {
 func TestTheLimitsOfNotesAndPointers(t *testing.T) {
 	r := queueOfItems(t, 1)
 	r.reviewed("claims/0")
-	for op, most := range map[string]int{`review {key: "claims/0" generation: 1 note: %q}`: boardpb.MaxReviewNoteBytes,
-		`move_pointer {name: "large" to: %q}`: boardpb.MaxPointerBytes, `move_pointer {name: %q to: "1"}`: boardpb.MaxPointerNameBytes} {
+	for op, most := range map[string]int{`review {key: "claims/0" generation: 1 note: %q}`: limits.MaxReviewNoteBytes,
+		`move_pointer {name: "large" to: %q}`: limits.MaxPointerBytes, `move_pointer {name: %q to: "1"}`: limits.MaxPointerNameBytes} {
 		if got := r.run("op "+op, textOf(most+1)); !strings.Contains(got.Message, fmt.Sprint("at most ", most)) {
 			t.Errorf("%s: %v", op, got)
 		}
 		r.must("op "+op, textOf(most))
 	}
-	for i := range boardpb.MaxPointers - 2 {
+	for i := range limits.MaxPointers - 2 {
 		r.must(`op move_pointer {name: "%d" to: "1"}`, i)
 	}
 	r.refuses(boardpb.Code_CODE_BAD_REQUEST, `op move_pointer {name: "more" to: "1"}`)
@@ -175,7 +176,7 @@ func TestTheLimitsOfNotesAndPointers(t *testing.T) {
 
 func TestARestoreRefusesReviewsAndPointersThatNoBoardCouldHave(t *testing.T) {
 	for i, damage := range []proto.Message{&boardpb.ItemReview{Key: "claims/none"}, &boardpb.ItemReview{Generation: 2},
-		&boardpb.ItemReview{Notes: []*boardpb.ReviewNote{{Generation: 1, Note: []byte("1")}}}, &boardpb.Pointer{Value: make([]byte, boardpb.MaxPointerBytes+1)}} {
+		&boardpb.ItemReview{Notes: []*boardpb.ReviewNote{{Generation: 1, Note: []byte("1")}}}, &boardpb.Pointer{Value: make([]byte, limits.MaxPointerBytes+1)}} {
 		r := queueOfItems(t, 1)
 		r.reviewed("claims/0")
 		r.must(`op move_pointer {name: "tip" to: "1"}`)

@@ -3,6 +3,8 @@ package fsm
 import (
 	"raftboard/fsm/board"
 	"raftboard/fsm/internal/trigger"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/fsm/steer"
 )
 
@@ -75,4 +77,14 @@ func (m *machine) serveAll(name string) {
 		}
 	}
 	m.commit(x, granted)
+}
+
+// putOffManaging is board.PutOff for a command of the cluster that copies, indexes or closes a board.
+func putOffManaging(s *state.State, c *boardpb.Command) *boardpb.Result {
+	for _, name := range [...]string{c.GetBoardFork().GetFrom(), c.GetBoardSet().GetName(), c.GetBoardClose().GetName()} {
+		if s.Unsettled(name) {
+			return board.BusyWithItems(name)
+		}
+	}
+	return nil
 }

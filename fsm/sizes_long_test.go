@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
@@ -113,7 +114,7 @@ func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
 		},
 		"pointers": func(r budgetRig) {
 			r.do(levelOf(state.Level4))
-			for i := range boardpb.MaxPointers {
+			for i := range limits.MaxPointers {
 				r.must(`move_pointer {name: "%d" to: "1"}`, i)
 			}
 		},

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/files"
+	"raftboard/fsm/internal/attempts"
 	"raftboard/fsm/internal/trigger"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
@@ -77,7 +78,7 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	}
 	r := m.onBoard(c)
 	if c.WithReport != nil {
-		m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: board.RiderOf(m.state, c)}})
+		m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: attempts.RiderOf(m.state, c)}})
 	}
 	m.introduce(c, r)
 	return r

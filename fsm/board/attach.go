@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/internal/filelist"
 	"raftboard/fsm/internal/stored"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -30,7 +31,7 @@ func attaches[O interface{ GetAttachments() []*boardpb.Attachment }](o O) bool {
 }
 
 func checkAttachments(files []*boardpb.Attachment) *boardpb.Result {
-	if why := state.CheckAttachments(files); why != "" {
+	if why := filelist.Check(files); why != "" {
 		return bad("attachments", "%s", why)
 	}
 	return nil
@@ -67,7 +68,7 @@ func admitFiles(x *state.Txn, w *write) *boardpb.Result {
 		}
 	}
 	limit := cmp.Or(x.Settings().GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes)
-	if total > limit && !state.SameAttachments(w.files, w.hadFiles) {
+	if total > limit && !filelist.Same(w.files, w.hadFiles) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: w.key, Field: fieldItemBytes, Got: total, Limit: limit}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
@@ -27,7 +28,7 @@ var (
 			if ms := o.GetGraceMs(); ms < 0 || ms > state.MaxGraceMs {
 				return bad("grace_ms", "%d ms; 0 to %d", ms, state.MaxGraceMs)
 			}
-			if ms := o.GetAttachmentGraceMs(); o.AttachmentGraceMs != nil && (ms < state.MinAttachmentGraceMs || ms > state.MaxAttachmentGraceMs) {
+			if ms := o.GetAttachmentGraceMs(); o.AttachmentGraceMs != nil && (ms < limits.MinAttachmentGraceMs || ms > limits.MaxAttachmentGraceMs) {
 				return bad("attachment_grace_ms", "%d ms; give at least one second, and at most ten years", ms)
 			}
 			return checkBudget(o.GetMemoryBudgetBytes())

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
@@ -46,7 +47,7 @@ func pairWithInput(l *boardpb.Lease, inputRef string) {
 
 // whyEdited tells that an item's last attempt had another input than its next one will have.
 func whyEdited(l *boardpb.Lease) []WhyRow {
-	ref := state.ReplacedInput(l)
+	ref := leaseinfo.ReplacedInput(l)
 	switch {
 	case ref == "":
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
@@ -318,7 +319,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 
 func noLarger(e, than *boardpb.Entry) bool {
 	return len(e.Value) <= len(than.Value) && len(e.Source) <= len(than.Source) && len(e.Summary) <= len(than.Summary) && len(e.Cites) <= len(than.Cites) &&
-		state.AttachmentsBytes(e.Attachments) <= state.AttachmentsBytes(than.Attachments)
+		filelist.Bytes(e.Attachments) <= filelist.Bytes(than.Attachments)
 }
 
 // fullBoard refuses what does not fit under the board's cap, or into the cluster's memory budget.

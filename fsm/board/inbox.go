@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/leaseinfo"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -13,8 +15,8 @@ import (
 var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
 	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages())+len(o.GetHeld()) > 0 || o.GetJob() != nil },
 	check: func(o *boardpb.MarkRead) *boardpb.Result {
-		if len(o.Held) > state.MaxMarkedAttempts {
-			return bad("held", "%d attempts, at most %d", len(o.Held), state.MaxMarkedAttempts)
+		if len(o.Held) > limits.MaxMarkedAttempts {
+			return bad("held", "%d attempts, at most %d", len(o.Held), limits.MaxMarkedAttempts)
 		}
 		return nil
 	}})
@@ -65,7 +67,7 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 
 func isCallersLatest(x *state.Txn, a *boardpb.AttemptRef) bool {
 	l := x.Lease(a.Key)
-	return l.GetGeneration() == a.Generation && state.OwnerOfAttempt(l, a.Generation) == Caller(x)
+	return l.GetGeneration() == a.Generation && leaseinfo.OwnerOfAttempt(l, a.Generation) == Caller(x)
 }
 
 // AddressedContent is what a post says, with a mention of each recipient before it.

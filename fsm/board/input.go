@@ -3,6 +3,7 @@ package board
 import (
 	"bytes"
 
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -23,7 +24,7 @@ func inputOf(from versionSource, l *boardpb.Lease) *boardpb.Entry {
 
 // isInput tells whether a version, which may be nil, has this value and these files.
 func isInput(e *boardpb.Entry, value []byte, files []*boardpb.Attachment) bool {
-	return bytes.Equal(e.GetValue(), value) && state.SameAttachments(e.GetAttachments(), files)
+	return bytes.Equal(e.GetValue(), value) && filelist.Same(e.GetAttachments(), files)
 }
 
 // lostInput tells whether the board gave up an item's input before it reached feature level 3.

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -25,9 +26,9 @@ func checkLimits(s *boardpb.BoardSettings) *boardpb.Result {
 		{"max_audit", uint64(s.MaxAudit), state.MaxAudit},
 		{"conflict_names", uint64(s.ConflictNames), state.MaxConflictNames},
 		{"lease_states", uint64(s.LeaseStates), state.MaxLeaseStates},
-		{fieldFileBytes, s.GetMaxAttachmentBytes(), state.MaxAttachmentBytes},
-		{fieldItemBytes, s.GetMaxItemAttachmentBytes(), state.MaxAttachmentBytes},
-		{fieldBoardBytes, s.GetMaxBoardAttachmentBytes(), state.MaxAttachmentBytes},
+		{fieldFileBytes, s.GetMaxAttachmentBytes(), limits.MaxAttachmentBytes},
+		{fieldItemBytes, s.GetMaxItemAttachmentBytes(), limits.MaxAttachmentBytes},
+		{fieldBoardBytes, s.GetMaxBoardAttachmentBytes(), limits.MaxAttachmentBytes},
 	} {
 		if limit.got > limit.most {
 			return bad(limit.name, "%d, at most %d", limit.got, limit.most)

@@ -3,6 +3,7 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -106,7 +107,7 @@ type Finished struct {
 
 func finished(b *state.Board, l *boardpb.Lease) Finished {
 	item := Finished{Lease: l, Input: inputOf(b, l), Result: b.EntryByRef(l.ResultRef)}
-	if ref := state.ReplacedInput(l); ref != "" && l.State == done {
+	if ref := leaseinfo.ReplacedInput(l); ref != "" && l.State == done {
 		item.Input = b.EntryByRef(ref)
 	}
 	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil

@@ -17,16 +17,6 @@ func PutOff(x *state.Txn) *boardpb.Result {
 	return nil
 }
 
-// PutOffManaging does the same for a command of the cluster that copies, indexes or closes a board.
-func PutOffManaging(s *state.State, c *boardpb.Command) *boardpb.Result {
-	for _, name := range [...]string{c.GetBoardFork().GetFrom(), c.GetBoardSet().GetName(), c.GetBoardClose().GetName()} {
-		if s.Unsettled(name) {
-			return BusyWithItems(name)
-		}
-	}
-	return nil
-}
-
 // BusyWithItems is the answer to a command that is put off.
 func BusyWithItems(board string) *boardpb.Result {
 	return &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_NO, Field: boardpb.FieldJob,

@@ -3,6 +3,7 @@ package board
 import (
 	"strings"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
@@ -45,7 +46,7 @@ func FreeCandidateFor(x *state.Txn, o *boardpb.ClaimNext, principal string) (fre
 		return false
 	}
 	x.DueItems(func(d state.Deadline) bool {
-		if !p.Match(d.ID) || d.Kind == state.DeadlineDelay && (x.HoldOn(d.ID).Why != "" || !state.InAudience(state.Audience(x.Lease(d.ID)), principal)) {
+		if !p.Match(d.ID) || d.Kind == state.DeadlineDelay && (x.HoldOn(d.ID).Why != "" || !leaseinfo.InAudience(leaseinfo.Audience(x.Lease(d.ID)), principal)) {
 			return true
 		}
 		endIfDue(x, d.ID)

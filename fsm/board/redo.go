@@ -45,21 +45,3 @@ func withOutdatedWork(p *boardpb.Previous) *boardpb.Previous {
 func isOutdated(p *boardpb.Previous) bool {
 	return p.InputRef != "" || len(p.OutdatedRefs) > 0 || p.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(p.Reason, stoppedBy)
 }
-
-// Outdates tells whether a done or held item, which needs l or comes after it, began with a result that does not stand.
-// goesBack says that the present result of l is about to be sent back.
-func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
-	if l.GetState() == done && !goesBack && !state.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
-		return false
-	}
-	if !isAfter {
-		return state.IsPrerequisite(l, user)
-	}
-	// It may have begun before l was posted, or while that was parked.
-	for _, p := range l.Previous {
-		if !state.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
-			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
-		}
-	}
-	return len(l.Previous) == state.MaxPrevious // the attempt that it saw is no longer listed
-}

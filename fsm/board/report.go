@@ -3,8 +3,6 @@ package board
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -70,21 +68,6 @@ func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 		}
 	}
 	return out
-}
-
-// RiderOf is the report that came with a command. Its sender took the command for the end of the attempt, but the
-// log of one that is still under review goes on.
-func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
-	rider := c.WithReport
-	for i, a := range rider.Attempts {
-		if a.GetLast() && s.UnderReview(c.Board, a.Key, a.Generation) {
-			if rider == c.WithReport {
-				rider = proto.CloneOf(rider)
-			}
-			rider.Attempts[i].Last = false
-		}
-	}
-	return rider
 }
 
 // noteEnding is for a held lease that is about to end.

@@ -3,6 +3,7 @@ package board
 import (
 	"fmt"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -95,7 +96,7 @@ func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 	switch {
 	case l.State == done && l.Posted:
-		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.ResultRef, Worker: l.Owner, Rev: x.Rev(), InputRef: state.ReplacedInput(l)}
+		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.ResultRef, Worker: l.Owner, Rev: x.Rev(), InputRef: leaseinfo.ReplacedInput(l)}
 	case note != "":
 		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.Retried.GetResultRef(), Worker: l.Retried.GetWorker(), Rev: l.Retried.GetRev(),
 			InputRef: l.Retried.GetInputRef()}

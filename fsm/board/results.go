@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -39,7 +41,7 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 	visit := func(key string, l *boardpb.Lease) bool {
 		if status := l.Status(); p.Match(key) && (l.State == done || q.Unfinished && status != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED) {
 			item := anyStatus(b, l)
-			files := state.AttachmentsBytes(item.Input.GetAttachments()) + state.AttachmentsBytes(item.Result.GetAttachments())
+			files := filelist.Bytes(item.Input.GetAttachments()) + filelist.Bytes(item.Result.GetAttachments())
 			if !page.fits(len(key) + files + len(l.ResultRef) + len(item.Input.GetValue()) + len(item.Result.GetValue()) + len(l.Reason) + noteBytes(b, key)) {
 				next = last
 				return false
@@ -73,15 +75,7 @@ func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
 }
 
 // FailureOf says why the last attempt at an unfinished item did not finish it, or is empty.
-func FailureOf(l *boardpb.Lease) string { return WithReplacedInput(l, lastReason(l)) }
-
-// WithReplacedInput keeps the reason of a failure from being read as that of an input which was edited in since.
-func WithReplacedInput(l *boardpb.Lease, reason string) string {
-	if ref := state.ReplacedInput(l); ref != "" && reason != "" && !l.Cancelled {
-		return reason + " (with the earlier input " + ref + ")"
-	}
-	return reason
-}
+func FailureOf(l *boardpb.Lease) string { return leaseinfo.WithReplacedInput(l, lastReason(l)) }
 
 func lastReason(l *boardpb.Lease) string {
 	cause, reason := l.EndedBy, l.Reason

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/internal/attempts"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -35,15 +36,15 @@ func checkReview(c *boardpb.Command, o *boardpb.Review) *boardpb.Result {
 	case !onlyNotes && c.Loop == "":
 		return bad("loop", "a step of a review needs the loop that holds the item")
 	}
-	return checkSmallValue("note", o.Note, boardpb.MaxReviewNoteBytes)
+	return checkSmallValue("note", o.Note, limits.MaxReviewNoteBytes)
 }
 
 func checkMovePointer(o *boardpb.MovePointer) *boardpb.Result {
 	if o.Name == "" {
 		return bad("name", "give the pointer a name")
 	}
-	return firstBad(checkText("name", o.Name, boardpb.MaxPointerNameBytes),
-		checkSmallValue("from", o.From, boardpb.MaxPointerBytes), checkSmallValue("to", o.To, boardpb.MaxPointerBytes))
+	return firstBad(checkText("name", o.Name, limits.MaxPointerNameBytes),
+		checkSmallValue("from", o.From, limits.MaxPointerBytes), checkSmallValue("to", o.To, limits.MaxPointerBytes))
 }
 
 // checkSmallValue is for a value that may be left out, and whose limit no setting raises.
@@ -130,8 +131,8 @@ func movePointer(x *state.Txn, o *boardpb.MovePointer) *boardpb.Result {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: fieldPointer, Author: old.GetAuthor()}
 	}
 	x.PutPointer(&boardpb.Pointer{Name: o.Name, Value: bytes.Clone(o.To), Author: Caller(x), WallMs: x.Wall()})
-	if n := x.PointerCount(); n > boardpb.MaxPointers {
-		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldPointer, Got: uint64(n), Limit: boardpb.MaxPointers}
+	if n := x.PointerCount(); n > limits.MaxPointers {
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldPointer, Got: uint64(n), Limit: limits.MaxPointers}
 	}
 	fits := x.FitsBudget
 	if worksOnItem(x) {

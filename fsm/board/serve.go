@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
@@ -42,7 +43,7 @@ func Serve(x *state.Txn, keys []string) (rest []string) {
 func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		return state.Audience(l) != "" && x.AwaitedByName(key)
+		return leaseinfo.Audience(l) != "" && x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
 		return x.AwaitedByPattern(key) || x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
@@ -68,10 +69,10 @@ func (s *server) serve(key string) (finished bool) {
 			return true
 		}
 		l := x.Lease(key)
-		if state.Audience(l) != "" && !planted.Bug("M50") {
-			w = s.patterns.First(key, state.Audience(l))
+		if leaseinfo.Audience(l) != "" && !planted.Bug("M50") {
+			w = s.patterns.First(key, leaseinfo.Audience(l))
 		}
-		if !x.Claimable(l, state.Audience(l)) {
+		if !x.Claimable(l, leaseinfo.Audience(l)) {
 			w = nil
 		}
 		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.

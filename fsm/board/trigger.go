@@ -62,8 +62,8 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
 	case o.Event < 0 || o.Event > questionEvent:
 		return bad("event", "%d is none of write, done, parked, invalidated and question", o.Event)
-	case o.MaxDepth > state.MaxTriggerDepth:
-		return bad("max_depth", "%d; give at most %d", o.MaxDepth, state.MaxTriggerDepth)
+	case o.MaxDepth > boardpb.MaxTriggerDepth:
+		return bad("max_depth", "%d; give at most %d", o.MaxDepth, boardpb.MaxTriggerDepth)
 	}
 	_, r := parsePattern("on", o.On)
 	return firstBad(checkTriggerName(o.Name), r)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
@@ -172,7 +173,7 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	for i, entry := range slices.Concat(l.Needs, l.After) {
 		p, _ := state.ParsePattern(entry)
 		b.ItemsUnder(p, nil, func(used *boardpb.Lease) bool {
-			if len(rows) < whyWaiting && used.Generation > 0 && !named[used.Key] && state.Covers(p, used) && Outdates(used, l, false, i >= len(l.Needs)) {
+			if len(rows) < whyWaiting && used.Generation > 0 && !named[used.Key] && state.Covers(p, used) && attempts.Outdates(used, l, false, i >= len(l.Needs)) {
 				key := strings.Clone(used.Key)
 				named[key] = true
 				rows = append(rows, WhyRow{What: "outdated", About: "it rests on a result of " + key + " that was sent back", Wording: hint.New("{retry-dependents $key}", key)})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -43,7 +44,7 @@ func decodeEscapes(run string) (text string) {
 // if there is no error.
 func ErrorPreview(l *boardpb.Lease) Preview {
 	if f, failed := lastFailure(l); failed {
-		return endOf(board.WithReplacedInput(l, f.reason))
+		return endOf(leaseinfo.WithReplacedInput(l, f.reason))
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD { // FailureOf would tell of the time before a retry
 		return Preview{}

@@ -6,3 +6,9 @@ import "strings"
 func (e TriggerEvent) Word() string {
 	return strings.ToLower(strings.TrimPrefix(max(e, TriggerEvent_TRIGGER_EVENT_WRITE).String(), "TRIGGER_EVENT_"))
 }
+
+// The default and the limit of the max_depth of a trigger.
+const (
+	DefaultTriggerDepth = 8 // triggers in a row, past which an item is posted as parked
+	MaxTriggerDepth     = 1000
+)

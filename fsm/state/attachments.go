@@ -7,56 +7,15 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
 )
 
 // A board counts its references to each content. The counts are derived from its records, so a fork, a restore and
 // a deleted board need no bookkeeping, and a sweep can ask who uses a file at the moment when it is applied.
 
-// attachmentOverhead is what a reference counts for beside its name: its hash, its message and its count.
-const attachmentOverhead = 256
-
-// AttachmentsBytes is what a list of files counts against a board's cap. It takes less than that in an answer.
-func AttachmentsBytes(files []*boardpb.Attachment) (n int) {
-	for _, a := range files {
-		n += attachmentOverhead + len(a.GetName())
-	}
-	return n
-}
-
-// SameAttachments tells whether two lists give the same names to the same contents, in any order.
-func SameAttachments(a, b []*boardpb.Attachment) bool {
-	if len(a) != len(b) || len(a) == 0 {
-		return len(a) == len(b)
-	}
-	contents := make(map[string]string, len(a))
-	for _, file := range a {
-		contents[file.Name] = file.Sha256
-	}
-	return !slices.ContainsFunc(b, func(file *boardpb.Attachment) bool { return contents[file.Name] != file.Sha256 })
-}
-
-// CheckAttachments says why no version can have these files, or returns "".
-func CheckAttachments(files []*boardpb.Attachment) (why string) {
-	if len(files) == 0 {
-		return ""
-	}
-	names := make([]string, len(files))
-	for i, a := range files {
-		if !attachname.IsHex(a.GetSha256(), attachname.HashDigits) || a.Size > MaxAttachmentBytes {
-			return "each file needs the size and the sha256 that its upload gave"
-		}
-		names[i] = a.Name
-	}
-	if err := attachname.CheckAll(names); err != nil {
-		return err.Error()
-	}
-	return ""
-}
-
 func areSoundFiles(files []*boardpb.Attachment) bool {
-	return CheckAttachments(files) == "" && !slices.ContainsFunc(files, func(a *boardpb.Attachment) bool { return a.Ticket != "" })
+	return filelist.Check(files) == "" && !slices.ContainsFunc(files, func(a *boardpb.Attachment) bool { return a.Ticket != "" })
 }
 
 // totals holds a number for each key, and no zeros.

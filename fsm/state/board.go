@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -48,11 +49,11 @@ type board struct {
 		space *Space
 	}
 	keys     *keyDirectory
-	holdings sortedList[holding]
+	holdings ordered.List[holding]
 	current  order                     // what the keys hold now, by rev
 	authors  authors                   // of those items
-	old      sortedList[replaced]      // versions of set-like keys and earlier states
-	named    sortedList[replaced]      // those versions that items name, which old leaves out
+	old      ordered.List[replaced]    // versions of set-like keys and earlier states
+	named    ordered.List[replaced]    // those versions that items name, which old leaves out
 	citing   btree.Set[string]         // cited NUL citing: refs
 	shared   *btree.Set[string]        // the copy of citing that Views hold; nil: it has changed
 	idle     btree.Set[string]         // marks that nothing kept needs: see followMark
@@ -60,7 +61,7 @@ type board struct {
 	talked   *btree.Set[string]        // the copy of said that Views hold; nil: it has changed
 	paths    btree.Map[string, uint64] // of the files there are, to their numbers
 	tombs    btree.Set[string]         // rev key: keys of which only numbers are left
-	due      sortedList[Deadline]      // of leases and delays of this board
+	due      ordered.List[Deadline]    // of leases and delays of this board
 	idem     idemOrder
 	nonces   map[string]string // principal NUL nonce → loop that lives
 	active   btree.Set[string] // principal NUL loop, of those that are not silent either
@@ -172,7 +173,7 @@ type replaced struct {
 	key     *string // see keyRef
 }
 
-func (r replaced) before(o replaced) bool {
+func (r replaced) Before(o replaced) bool {
 	if r.by != o.by {
 		return r.by < o.by
 	}
@@ -192,7 +193,7 @@ type holding struct {
 
 func holdingOf(l *boardpb.Lease) holding { return holding{l.Loop, uint64(l.ExpiresTMs), l.Key} }
 
-func (h holding) before(o holding) bool { //nolint:unused // sortedList calls it
+func (h holding) Before(o holding) bool {
 	if order := strings.Compare(h.loop, o.loop); order != 0 {
 		return order < 0
 	}

@@ -1,5 +1,7 @@
 package state
 
+import "raftboard/fsm/internal/ordered"
+
 // A recount collects what belongs into the large orders of a board, sorts it, and builds each order from its beginning
 // to its end. That needs nothing else of the board, so it can run on another core.
 
@@ -86,7 +88,7 @@ func (l *replacedList) add(r replaced) {
 
 func (l *replacedList) at(i int) *replaced { return &l.pieces[i/replacedPiece][i%replacedPiece] }
 
-func (l *replacedList) order(m *meter) (sorted sortedList[replaced]) {
+func (l *replacedList) order(m *meter) (sorted ordered.List[replaced]) {
 	places := make([]atRev[int], l.count)
 	for i := range places {
 		m.spendLittle(i)

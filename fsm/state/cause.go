@@ -1,6 +1,7 @@
 package state
 
 import (
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -12,7 +13,7 @@ type Origin struct {
 }
 
 func hasSoundOrigin(e *boardpb.Entry) bool {
-	return len(e.Chain) <= MaxChainBytes && (!e.Triggered || len(e.Cites) == 1)
+	return len(e.Chain) <= limits.MaxChainBytes && (!e.Triggered || len(e.Cites) == 1)
 }
 
 // OriginOf reads the origin of an item from its input. On a board without triggers, it costs an ordinary item no decoding.

@@ -31,6 +31,9 @@
 //   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
 //   - Feature levels decide what is stored, and what an older client's backup holds: level.go, olderbackup.go.
 //
+// What needs none of this package's private names is under fsm/internal, where a release does not freeze it: the
+// containers (ordered), newer limits (limits), and functions of one lease (leaseinfo) or one list of files (filelist).
+//
 // # Tests
 //
 // The scripts and models of package fsm test most rules, so run both:

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -26,7 +27,7 @@ func firingMemory(f *boardpb.Firing) int {
 	if f == nil {
 		return 0
 	}
-	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason)+len(f.Source)+AttachmentsBytes(f.Attachments))))
+	return recordMemory*(1+len(f.Triggers)) + int(allocated(uint64(len(f.Value)+len(f.Reason)+len(f.Source)+filelist.Bytes(f.Attachments))))
 }
 
 func (b *board) countFirings() {
@@ -106,7 +107,7 @@ func (s *State) OwingBoards() []string { return slices.Sorted(maps.Keys(s.owing)
 func OwedItemBytes(f *boardpb.Firing, t *boardpb.Trigger) uint64 {
 	const fieldNames = 160
 	texts := 3*len(f.Ref) + len(f.Key) + len(f.Author) + 2*len(t.Name) + len(t.Author) + len(t.Post) + triggeredNameBytes
-	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason) + len(f.Source) + AttachmentsBytes(f.Attachments))
+	return uint64(entryOverhead + leaseOverhead + fieldNames + texts + len(f.Value) + len(f.Reason) + len(f.Source) + filelist.Bytes(f.Attachments))
 }
 
 // HasRoomForOwedItem tells cheaply whether the item of a board's oldest firing fits now.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -244,7 +245,7 @@ func (s *soundness) followUps() {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
 		valid := f.Kind > steeringLeft && f.Kind <= lostLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
-		s.must(CheckAttachments(editedFiles(f)) == "", "the files of an edit are not valid")
+		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})
 	s.must(steeredTable.on(s.b).len() <= maxSteered, "it has too many counts of steering commands")

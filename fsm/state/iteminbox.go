@@ -2,8 +2,9 @@ package state
 
 import (
 	"slices"
-	"strings"
 
+	"raftboard/fsm/internal/leaseinfo"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -29,11 +30,6 @@ func AddressOfItem(item *boardpb.ItemRef) Address {
 	return Address(itemOrders + item.Key + "\x00" + numberKey(item.PostedPos))
 }
 
-// RefOfItem names an item in a way that a later one under its key does not match.
-func RefOfItem(l *boardpb.Lease) *boardpb.ItemRef {
-	return &boardpb.ItemRef{Key: strings.Clone(l.Key), PostedPos: l.PostedPos}
-}
-
 // NextMessageTo is the first message to an address behind another message, or nil.
 func (b *Board) NextMessageTo(to Address, after uint64) (next *boardpb.Posted) {
 	b.forward(string(to), after, func(p *boardpb.Posted) bool { next = p; return false })
@@ -48,31 +44,6 @@ func (b *Board) NewestMessagesTo(to Address, each func(*boardpb.Posted) bool) {
 // HasItemMessages tells whether anybody has written to an item.
 func (b *Board) HasItemMessages() bool {
 	return treesOf(b).said != nil && anyWithPrefix(treesOf(b).said, itemOrders)
-}
-
-// OwnerOfAttempt is who made an attempt at an item, or "" if the item, which may be nil, does not list it.
-func OwnerOfAttempt(l *boardpb.Lease, generation uint64) string {
-	if !l.GetPosted() {
-		return ""
-	}
-	if isHeld(l) && l.Generation == generation {
-		return l.Owner
-	}
-	if i := slices.IndexFunc(l.Previous, func(p *boardpb.Previous) bool { return p.Generation == generation }); i >= 0 {
-		return l.Previous[i].Owner
-	}
-	return ""
-}
-
-// SinceGrant tells whether a moment came after the latest grant of an item. Wall time decides, because a restore keeps
-// its order, and board time while wall time stands still.
-func SinceGrant(l *boardpb.Lease, wallMs, tMs int64) bool {
-	return wallMs > l.AcquiredWallMs || wallMs == l.AcquiredWallMs && tMs > l.AcquiredTMs
-}
-
-// SentSinceGrant is SinceGrant for a message, whose rev also tells within one millisecond.
-func SentSinceGrant(l *boardpb.Lease, m *boardpb.Message) bool {
-	return m.Rev > l.Rev || SinceGrant(l, m.WallMs, m.TMs)
 }
 
 // AttemptPosition is how far the latest attempt at an item has read, or nil.
@@ -90,11 +61,11 @@ func (x *Txn) AttemptPositionWith(a *boardpb.AttemptRef, through uint64, others 
 
 // ReadByJob is how far a name's own position can follow a job that has read through a message, without passing one that the job did not get.
 func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position uint64) {
-	left := MaxMarkedAttempts
+	left := limits.MaxMarkedAttempts
 	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
 		m := x.b.message(n).Message
 		toItem := slices.ContainsFunc(m.ToItems, func(to *boardpb.ItemRef) bool { return to.Key == l.Key && to.PostedPos == l.PostedPos })
-		if n > through || !toItem && (m.Parent > 0 || m.FromItem.GetKey() == l.Key || !SentSinceGrant(l, m)) {
+		if n > through || !toItem && (m.Parent > 0 || m.FromItem.GetKey() == l.Key || !leaseinfo.SentSinceGrant(l, m)) {
 			return false
 		}
 		position, left = n, left-1

@@ -73,15 +73,10 @@ const (
 	MaxSelectedKeys  = 1024          // that one steering command names
 	SteerScan        = 4096          // items that one of its steps looks at
 	SteerPerStep     = 128           // and changes
-	MaxOutdatedKeys  = 10            // that the answer to a retry names
 	SteerStepBytes   = 256 << 10     // of the values that one step of an edit stores
 	ExpiredPerStep   = 64            // done items that keep_done removes in one commit
 
-	MaxTriggers         = 256 // of a board
-	DefaultTriggerDepth = 8   // triggers in a row, past which an item is posted as parked
-	MaxTriggerDepth     = 1000
-	MaxChainBytes       = 200 // of their names, in the input of an item
-	triggeredNameBytes  = 32  // that a trigger's prefix leaves for the number of an item
+	triggeredNameBytes = 32 // that a trigger's prefix leaves for the number of an item
 
 	MaxLockPaths     = 256      // of one request
 	MaxLockPathBytes = 1024     // of one path
@@ -180,16 +175,4 @@ const (
 	traceOverhead   = 64  // bytes counted for a trace or a mention beside its texts
 	needOverhead    = 64  // bytes counted for one need of an item beside its key
 	pastOverhead    = 128 // bytes counted for an earlier state of a lease, which shares its texts
-)
-
-// MaxMarkedAttempts is how many attempts one command marks messages for.
-const MaxMarkedAttempts = 200
-
-// The limits of attachments.
-const (
-	MaxAttachmentBytes = 1 << 50 // the most that a board may allow a file, a version or itself
-
-	DefaultAttachmentGraceMs = 30 * 86_400_000
-	MinAttachmentGraceMs     = 1000
-	MaxAttachmentGraceMs     = 3660 * 86_400_000
 )

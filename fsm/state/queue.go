@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -82,7 +83,7 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 }
 
 func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
-	in := b.sectionOf(l.Key, Audience(l))
+	in := b.sectionOf(l.Key, leaseinfo.Audience(l))
 	for _, r := range in.rules {
 		r.counts.add(l, sign)
 	}

@@ -5,6 +5,8 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"raftboard/fsm/internal/leaseinfo"
+	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -24,7 +26,7 @@ type sectionName struct {
 // section holds keys by priority and position.
 type section struct {
 	rules      []*ruleIndex
-	byPriority []sortedList[inLine] // nil until the first item: most namespaces never have one
+	byPriority []ordered.List[inLine] // nil until the first item: most namespaces never have one
 	size       int
 }
 
@@ -34,7 +36,7 @@ type inLine struct {
 	key string
 }
 
-func (a inLine) before(b inLine) bool { return a.pos < b.pos } //nolint:unused // sortedList calls it
+func (a inLine) Before(b inLine) bool { return a.pos < b.pos }
 
 // queued is an item in a queue. The position 0 means that there is none.
 type queued struct {
@@ -74,7 +76,7 @@ func (q *readyQueue) section(name sectionName) *section {
 func (q *readyQueue) add(in sectionName, item queued) {
 	s := q.section(in)
 	if s.byPriority == nil {
-		s.byPriority = make([]sortedList[inLine], LastPriority+1)
+		s.byPriority = make([]ordered.List[inLine], LastPriority+1)
 	}
 	s.byPriority[item.priority].Set(inLine{item.pos, item.key})
 	s.size++
@@ -114,8 +116,8 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	if q.steered.Len() == 0 {
 		return
 	}
-	bare, takesFiles := strings.CutSuffix(principal, withFiles)
-	audiences := []string{"", bare, withFiles, principal}
+	bare, takesFiles := strings.CutSuffix(principal, leaseinfo.WithFiles)
+	audiences := []string{"", bare, leaseinfo.WithFiles, principal}
 	if !takesFiles {
 		audiences = audiences[:2]
 	}
@@ -252,7 +254,7 @@ func (x *Txn) PatternHold(p Pattern, spaces []*Space, principal string) (h Hold)
 // Claimable tells whether the next claim of a principal may take an item. The queues apply the same three
 // tests to a whole section.
 func (x *Txn) Claimable(l *boardpb.Lease, principal string) bool {
-	return isReady(l) && InAudience(Audience(l), principal) && x.HoldOn(l.Key).Why == ""
+	return isReady(l) && leaseinfo.InAudience(leaseinfo.Audience(l), principal) && x.HoldOn(l.Key).Why == ""
 }
 
 // StagedClaimable calls each for the items that this Txn has changed and that a principal may claim.

@@ -1,6 +1,10 @@
 package state
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"raftboard/fsm/internal/ordered"
+)
 
 // Record is one thing over time: values, newest first, each stamped with the log index at which it
 // was put. The apply goroutine alone adds; readers take the newest value at or below the index of
@@ -62,7 +66,7 @@ type Table[V any] struct {
 	records   map[string]*summed[V]
 	keys      *keyDirectory                // takes the place of records for entries and leases, which hold their own digests
 	part      func(*keyRecords) *Record[V] // of this table
-	index     keyTree[*Record[V]]
+	index     ordered.Tree[*Record[V]]
 	published Index[V]
 	dirty     bool
 	garbage   *garbage
@@ -202,7 +206,7 @@ func (t *Table[V]) publish() Index[V] {
 
 // Index is the ordered index of a Table as it was when a View was published.
 type Index[V any] struct {
-	tree *keyTree[*Record[V]]
+	tree *ordered.Tree[*Record[V]]
 }
 
 func (x Index[V]) get(key string, at uint64) (V, bool) {

@@ -3,6 +3,7 @@ package state
 import (
 	"github.com/tidwall/btree"
 
+	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -43,13 +44,13 @@ func (b *board) recount() {
 	current := b.recountKeys(&old, &named)
 	var items order
 	var who authors
-	ordered := b.meter.aside(current.count, func(m *meter) { items, who = current.order(m) })
+	awaitOrder := b.meter.aside(current.count, func(m *meter) { items, who = current.order(m) })
 	b.recountCites()
 	b.recountLeases(&old)
-	var oldOrder sortedList[replaced]
+	var oldOrder ordered.List[replaced]
 	oldOrdered := b.meter.aside(old.count, func(m *meter) { oldOrder = old.order(m) })
 	b.named = named.order(b.meter)
-	ordered()
+	awaitOrder()
 	oldOrdered()
 	b.current, b.authors, b.old = items, who, oldOrder
 	phaseTable.on(b).scan(func(id string, r *Record[*phaseRecord]) bool {

@@ -81,10 +81,10 @@ func (x *Txn) oldestFirst(each func(replaced) bool) {
 	from, more := x.oldFrom, true // where the named ones go on
 	namedBefore := func(end replaced) {
 		x.b.named.Ascend(from, func(r replaced) bool {
-			if r.before(end) {
+			if r.Before(end) {
 				more = each(r)
 			}
-			return more && r.before(end)
+			return more && r.Before(end)
 		})
 		from = end
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -33,7 +35,7 @@ func reviewMemory(v *boardpb.ItemReview) int {
 	}
 	bytes := len(v.Key)
 	if o := v.Offer; o != nil {
-		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey) + AttachmentsBytes(o.Attachments)
+		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey) + filelist.Bytes(o.Attachments)
 		for _, ref := range o.Cites {
 			bytes += partBytes + len(ref)
 		}
@@ -176,14 +178,14 @@ func (s *soundness) reviews() {
 			(v.Offer.GetResultsKey() == "" || CheckKey(v.Offer.ResultsKey) == "")
 		for i, n := range v.Notes {
 			sound = sound && (i == 0 || n.Generation < v.Notes[i-1].Generation) &&
-				len(n.Note) > 0 && len(n.Note) <= boardpb.MaxReviewNoteBytes && n.WallMs >= 0 && n.WallMs <= lastWallMs
+				len(n.Note) > 0 && len(n.Note) <= limits.MaxReviewNoteBytes && n.WallMs >= 0 && n.WallMs <= lastWallMs
 		}
 		return s.must(sound, "the review of %q is not valid", key)
 	})
-	s.must(pointerTable.on(s.b).len() <= boardpb.MaxPointers, "it has too many pointers")
+	s.must(pointerTable.on(s.b).len() <= limits.MaxPointers, "it has too many pointers")
 	pointerTable.on(s.b).scan(func(name string, r *Record[*boardpb.Pointer]) bool {
 		v := r.newest()
-		return s.must(name != "" && len(name) <= boardpb.MaxPointerNameBytes && len(v.Value) > 0 && len(v.Value) <= boardpb.MaxPointerBytes &&
+		return s.must(name != "" && len(name) <= limits.MaxPointerNameBytes && len(v.Value) > 0 && len(v.Value) <= limits.MaxPointerBytes &&
 			v.WallMs >= 0 && v.WallMs <= lastWallMs, "the pointer %q is not valid", name)
 	})
 }

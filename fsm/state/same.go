@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"hash/maphash"
 
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -33,7 +34,7 @@ func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment
 	oldest := current[0].Version
 	is := func(p *packed) bool {
 		e := p.entry()
-		return bytes.Equal(e.Value, value) && SameAttachments(e.Attachments, files) && x.Invalidation(EntryRef(e)) == nil
+		return bytes.Equal(e.Value, value) && filelist.Same(e.Attachments, files) && x.Invalidation(EntryRef(e)) == nil
 	}
 	for i := len(current) - 1; i >= 0 && current[i].Version > s.upto; i-- { // of this very transaction
 		if is(current[i]) {

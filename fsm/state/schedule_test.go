@@ -24,7 +24,7 @@ func TestTheScheduleOrdersDeadlinesAsOneTreeWould(t *testing.T) {
 		}
 		var got []Deadline
 		s.Ascend(d, func(next Deadline) bool { got = append(got, next); return true })
-		want := slices.DeleteFunc(model.Items(), func(next Deadline) bool { return paused[next.Board] || next.before(d) })
+		want := slices.DeleteFunc(model.Items(), func(next Deadline) bool { return paused[next.Board] || next.Before(d) })
 		if !slices.Equal(got, want) {
 			t.Fatalf("from %v: %v, want %v", d, got, want)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -206,7 +207,7 @@ func EntryBytes(e *boardpb.Entry) uint64 {
 	if e.Deleted {
 		return 0
 	}
-	return uint64(entryOverhead + len(e.Key) + len(e.Value) + len(e.Source) + len(e.Summary) + len(e.Author) + textBytes(e.Cites) + AttachmentsBytes(e.Attachments))
+	return uint64(entryOverhead + len(e.Key) + len(e.Value) + len(e.Source) + len(e.Summary) + len(e.Author) + textBytes(e.Cites) + filelist.Bytes(e.Attachments))
 }
 
 func textBytes(texts []string) (n int) {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -36,7 +37,7 @@ func namedRefs(l *boardpb.Lease, room *[1]string) []string {
 	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE:
 		return nil
 	case isDone(l):
-		return withRef(withRef(room[:0], l.ResultRef), ReplacedInput(l))
+		return withRef(withRef(room[:0], l.ResultRef), leaseinfo.ReplacedInput(l))
 	}
 	refs := withRef(withRef(slices.Clip(l.PartialRefs), l.Retried.GetResultRef()), l.Retried.GetInputRef())
 	for _, p := range l.Previous {
@@ -51,14 +52,6 @@ func withRef(refs []string, ref string) []string {
 		return refs
 	}
 	return append(refs, ref)
-}
-
-// ReplacedInput is the ref of the input of an item's last ended attempt, or "" unless an edit has replaced that input.
-func ReplacedInput(l *boardpb.Lease) string {
-	if len(l.GetPrevious()) == 0 {
-		return ""
-	}
-	return l.Previous[0].InputRef
 }
 
 func splitRef(ref string) (key string, version uint64) {
@@ -271,7 +264,7 @@ func (b *Board) needNamed(l *boardpb.Lease) {
 	}
 	if input := PostedVersion(l, b.Key(l.Key)); input != PostedVersion(now, today.Key(l.Key)) && lost(l.Key, input) ||
 		l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) ||
-		isDone(l) && ReplacedInput(l) != ReplacedInput(now) && lost(splitRef(ReplacedInput(l))) {
+		isDone(l) && leaseinfo.ReplacedInput(l) != leaseinfo.ReplacedInput(now) && lost(splitRef(leaseinfo.ReplacedInput(l))) {
 		b.past.miss(now.Rev)
 	}
 }

@@ -263,7 +263,7 @@ type Deadline struct {
 const smallNodes = 8
 
 func newDeadlines() *btree.BTreeG[Deadline] {
-	return btree.NewBTreeGOptions(Deadline.before, btree.Options{NoLocks: true, Degree: smallNodes})
+	return btree.NewBTreeGOptions(Deadline.Before, btree.Options{NoLocks: true, Degree: smallNodes})
 }
 
 // DeadlineKind says what a deadline is about.
@@ -280,7 +280,8 @@ const (
 	DeadlineRate                              // grants that stop counting against a rate; ID is the pattern of the rule
 )
 
-func (d Deadline) before(o Deadline) bool {
+// Before tells whether d is handled earlier than o.
+func (d Deadline) Before(o Deadline) bool {
 	switch {
 	case d.T != o.T:
 		return d.T < o.T

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -230,5 +231,5 @@ func (v *View) StoredTotals() (files, bytes uint64) {
 
 // AttachmentGraceMs is how long a file outlives its last reference.
 func (v *View) AttachmentGraceMs() int64 {
-	return cmp.Or(v.cluster.AttachmentGraceMs, DefaultAttachmentGraceMs)
+	return cmp.Or(v.cluster.AttachmentGraceMs, limits.DefaultAttachmentGraceMs)
 }

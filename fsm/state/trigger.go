@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -82,7 +83,7 @@ func isSoundTrigger(t *boardpb.Trigger) bool {
 func (s *soundness) triggers() {
 	count := triggerTable.on(s.b).len()
 	triggerTable.on(s.b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
-		return s.must(count <= MaxTriggers && isSoundTrigger(r.newest()), "the trigger %q is not valid", name)
+		return s.must(count <= limits.MaxTriggers && isSoundTrigger(r.newest()), "the trigger %q is not valid", name)
 	})
 	firingTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Firing]) bool {
 		return s.must(isSoundFiring(r.newest(), s.b.head.rev), "an event that waits for its item is not valid")

@@ -1,11 +1,11 @@
 package state
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/triggerinput"
 )
 
 // The input of a triggered item holds a copy of what its cause says. Whoever may read the item but not the cause
@@ -52,7 +52,7 @@ func (s *KeyScope) withholds(e *boardpb.Entry) bool {
 // Value is the value of an entry as a reader with this scope may see it.
 func (s *KeyScope) Value(e *boardpb.Entry) []byte {
 	if s.withholds(e) {
-		return WithheldInput(e.Value)
+		return triggerinput.Withheld(e.Value)
 	}
 	return e.Value
 }
@@ -61,32 +61,10 @@ func (s *KeyScope) Value(e *boardpb.Entry) []byte {
 func (s *KeyScope) Shown(e *boardpb.Entry) *boardpb.Entry {
 	if s.withholds(e) {
 		e = copyEntry(new(boardpb.Entry), e)
-		e.Value, e.Attachments = WithheldInput(e.Value), nil
+		e.Value, e.Attachments = triggerinput.Withheld(e.Value), nil
 	}
 	return e
 }
-
-// splitInput cuts the input of a triggered item after its depth. Only names and keys stand before that.
-func splitInput(input []byte) (head, copied []byte) {
-	_, rest, _ := bytes.Cut(input, []byte(`,"depth":`))
-	end := len(input) - len(bytes.TrimLeft(rest, "0123456789"))
-	return input[:end:end], input[end:]
-}
-
-// WithheldInput is the input of a triggered item without what others wrote.
-func WithheldInput(input []byte) []byte {
-	head, _ := splitInput(input)
-	return append(head, `,"withheld":true}`...)
-}
-
-// HasCopiedReason tells that such an input says more than its cause does.
-func HasCopiedReason(input []byte) bool {
-	_, copied := splitInput(input)
-	return bytes.HasPrefix(copied, []byte(`,"reason":`))
-}
-
-// HasCopiedValue tells that its value is neither withheld nor omitted. The texts before the value have their quotes escaped.
-func HasCopiedValue(input []byte) bool { return bytes.Contains(input, []byte(`,"value":`)) }
 
 // For is the board as an actor may see it. It does not check that the actor may read a key at all.
 func (b *Board) For(a *boardpb.Actor) *Board {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -78,7 +79,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 		}
 		if op.Value == nil || next.HasAttachments { // what the new input has copied is work too
 			input := x.Entry(l.Key)
-			e.changes += (len(input.Value) - len(op.Value) + state.AttachmentsBytes(input.Attachments)) * state.SteerPerStep / state.SteerStepBytes
+			e.changes += (len(input.Value) - len(op.Value) + filelist.Bytes(input.Attachments)) * state.SteerPerStep / state.SteerStepBytes
 		}
 	}
 	if op.Priority != nil {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/attempts"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -41,7 +43,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 			}
 			switch user := r.x.Lease(key); {
 			case user.Status() != done && user.Status() != held:
-			case board.Outdates(s.item, user, s.goesBack, walk.IsAfter):
+			case attempts.Outdates(s.item, user, s.goesBack, walk.IsAfter):
 				r.found[key] = true
 				return user
 			default:
@@ -73,7 +75,7 @@ func (r retrier) countOutdated(l *boardpb.Lease) {
 // firstKeys sorts, so that a dry run names the same items although it meets them in another order.
 func firstKeys(keys []string) []string {
 	slices.Sort(keys)
-	return keys[:min(len(keys), state.MaxOutdatedKeys)]
+	return keys[:min(len(keys), limits.MaxOutdatedKeys)]
 }
 
 // countedEarlier tells whether an earlier step has sent back another result that an item keeps.
@@ -88,7 +90,7 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 		if r.items.DryRun {
 			went = key < r.items.From && r.selects(l) && l.Status() == done && r.mayChange(l)
 		}
-		return went && board.Outdates(l, user, true, isAfter)
+		return went && attempts.Outdates(l, user, true, isAfter)
 	}
 	return slices.ContainsFunc(user.Needs, func(key string) bool { return wentBack(key, false) }) ||
 		slices.ContainsFunc(user.After, func(entry string) bool {

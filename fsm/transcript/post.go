@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -98,14 +99,14 @@ func address(x *state.Txn, m *boardpb.Message, o *boardpb.Post) *boardpb.Result 
 		if !l.GetPosted() {
 			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: board.FieldItem}
 		}
-		m.ToItems = append(m.ToItems, state.RefOfItem(l))
+		m.ToItems = append(m.ToItems, leaseinfo.RefOfItem(l))
 	}
 	own := x.Command().UnderItem
 	if held := x.HeldItems(m.Loop, 2); own == "" && len(held) == 1 {
 		own = held[0]
 	}
-	if l := x.Lease(own); !o.Person && state.OwnerOfAttempt(l, l.GetGeneration()) == board.Caller(x) {
-		m.FromItem = state.RefOfItem(l)
+	if l := x.Lease(own); !o.Person && leaseinfo.OwnerOfAttempt(l, l.GetGeneration()) == board.Caller(x) {
+		m.FromItem = leaseinfo.RefOfItem(l)
 	}
 	if parent := x.Message(m.Parent).GetMessage(); parent.GetFromItem() != nil && state.Reaches(m, parent) {
 		m.ToItems = append(m.ToItems, parent.FromItem)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/fsm/internal/leaseinfo"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/planted"
@@ -51,7 +53,7 @@ func (q InboxQuery) Reader(b *state.Board) *Reader {
 	}
 	if job != nil && b.AtLevel(state.Level4) {
 		l := b.Lease(job.Key)
-		if generation := cmp.Or(job.Generation, l.GetGeneration()); state.OwnerOfAttempt(l, generation) == q.Name {
+		if generation := cmp.Or(job.Generation, l.GetGeneration()); leaseinfo.OwnerOfAttempt(l, generation) == q.Name {
 			if r.Job = (&boardpb.AttemptRef{Key: job.Key, Generation: generation}); generation == l.Generation {
 				r.addJob(q, l, held)
 			}
@@ -87,14 +89,14 @@ func (r *Reader) begin(q InboxQuery, position uint64, ahead []uint64) {
 // notFrom leaves out what the latest attempt at an item has sent itself.
 func notFrom(l *boardpb.Lease) func(*boardpb.Posted) bool {
 	return func(p *boardpb.Posted) bool {
-		return p.Message.FromItem.GetKey() != l.Key || !state.SentSinceGrant(l, p.Message)
+		return p.Message.FromItem.GetKey() != l.Key || !leaseinfo.SentSinceGrant(l, p.Message)
 	}
 }
 
 func (r *Reader) addJob(q InboxQuery, l *boardpb.Lease, batch []*boardpb.Lease) {
 	at := r.b.AttemptPosition(l)
 	r.begin(q, at.GetSequence(), at.GetPresentAbove())
-	recent, fromOthers := func(m *boardpb.Message) bool { return state.SentSinceGrant(l, m) }, notFrom(l)
+	recent, fromOthers := func(m *boardpb.Message) bool { return leaseinfo.SentSinceGrant(l, m) }, notFrom(l)
 	r.sources = []source{{state.AddressOfAll, r.After, r.Ahead, recent, fromOthers},
 		{state.AddressOfName(q.Name), r.After, r.Ahead, recent, func(p *boardpb.Posted) bool {
 			// A reply is for whoever asked. If the board knows the asker's item, it comes by that address.
@@ -103,7 +105,7 @@ func (r *Reader) addJob(q InboxQuery, l *boardpb.Lease, batch []*boardpb.Lease) 
 				asked.FromItem == nil && recent(asked) && (asked.Loop == "" || asked.Loop == l.Loop))
 		}}}
 	for _, item := range append(batch, l) {
-		r.sources = append(r.sources, source{state.AddressOfItem(state.RefOfItem(item)), r.After, r.Ahead, nil, fromOthers})
+		r.sources = append(r.sources, source{state.AddressOfItem(leaseinfo.RefOfItem(item)), r.After, r.Ahead, nil, fromOthers})
 	}
 }
 
@@ -120,11 +122,11 @@ func (r *Reader) addSession(q InboxQuery, held []*boardpb.Lease) {
 	r.sources = []source{all, {state.AddressOfName(q.Name), r.After, r.Ahead, nil, func(p *boardpb.Posted) bool { return IsForSession(b, p, q.Name, q.Loop) }}}
 	for _, l := range held {
 		at := b.AttemptPosition(l)
-		s := source{state.AddressOfItem(state.RefOfItem(l)), at.GetSequence(), at.GetPresentAbove(), nil, notFrom(l)}
+		s := source{state.AddressOfItem(leaseinfo.RefOfItem(l)), at.GetSequence(), at.GetPresentAbove(), nil, notFrom(l)}
 		if q.AfterHeld != nil {
 			s.after, s.ahead = *q.AfterHeld, nil
 		}
-		if len(r.Held) < state.MaxMarkedAttempts && r.next(s, s.after) != nil { // the others come once these are read
+		if len(r.Held) < limits.MaxMarkedAttempts && r.next(s, s.after) != nil { // the others come once these are read
 			r.sources, r.Held = append(r.sources, s), append(r.Held, &boardpb.AttemptRef{Key: l.Key, Generation: l.Generation})
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// Triggers is W15: scouts write findings, a trigger posts an item for each, and verifiers complete those items.
+// triggers is W15: scouts write findings, a trigger posts an item for each, and verifiers complete those items.
 // An operator adds and removes further triggers meanwhile, whose items nobody claims.
-type Triggers struct {
+type triggers struct {
 	Scouts, Verifiers int
 	Backlog           int // findings from before any trigger; one log entry should not have the budget for their items
 }
@@ -28,13 +28,13 @@ const (
 )
 
 // Name implements Workload.
-func (Triggers) Name() string { return "triggers" }
+func (triggers) Name() string { return "triggers" }
 
 // Watched implements Workload.
-func (Triggers) Watched() bool { return true }
+func (triggers) Watched() bool { return true }
 
 // Settings of the board that W15 needs.
-func (Triggers) Settings() *boardpb.BoardSettings {
+func (triggers) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
 		{Pattern: "findings/list-*", Mode: boardpb.Mode_MODE_APPEND, Purpose: "findings that anybody adds to"},
 		{Pattern: "findings/first-*", Mode: boardpb.Mode_MODE_SHARED, Purpose: "findings that only the first scout gets to write"},
@@ -46,7 +46,7 @@ func (Triggers) Settings() *boardpb.BoardSettings {
 }
 
 // Run implements Workload.
-func (t Triggers) Run(ctx context.Context, e Env) error {
+func (t triggers) Run(ctx context.Context, e Env) error {
 	c, err := e.Cluster.Dial("planner", 0)
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func all() []Workload {
 		Files{Members: 5, Drafts: 3, Logs: 2},
 		Transcript{Speakers: 5},
 		Locks{Workers: 6},
-		Triggers{Scouts: 4, Verifiers: 2, Backlog: 600},
+		triggers{Scouts: 4, Verifiers: 2, Backlog: 600},
 		overHTTP{Lease{}},
 		overHTTP{Work{Backlog: 1050, Steered: true}},
 		overHTTP{Retry{}},

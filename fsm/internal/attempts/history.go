@@ -1,7 +1,9 @@
 package attempts
 
 import (
+	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
@@ -48,4 +50,22 @@ func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 		n--
 	}
 	return 0
+}
+
+// Outdates tells whether a done or held item, which needs l or comes after it, began with a result that does not stand.
+// goesBack says that the present result of l is about to be sent back.
+func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && !goesBack && !leaseinfo.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
+		return false
+	}
+	if !isAfter {
+		return state.IsPrerequisite(l, user)
+	}
+	// It may have begun before l was posted, or while that was parked.
+	for _, p := range l.Previous {
+		if !leaseinfo.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
+			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
+		}
+	}
+	return len(l.Previous) == state.MaxPrevious // the attempt that it saw is no longer listed
 }

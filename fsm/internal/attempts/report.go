@@ -119,3 +119,18 @@ func valuesOf(item *boardpb.ItemCounts, generation uint64) []float64 {
 	}
 	return item.Attempts[at].Values
 }
+
+// RiderOf is the report that came with a command. Its sender took the command for the end of the attempt, but the
+// log of one that is still under review goes on.
+func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
+	rider := c.WithReport
+	for i, a := range rider.Attempts {
+		if a.GetLast() && s.UnderReview(c.Board, a.Key, a.Generation) {
+			if rider == c.WithReport {
+				rider = proto.CloneOf(rider)
+			}
+			rider.Attempts[i].Last = false
+		}
+	}
+	return rider
+}

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -87,7 +88,7 @@ func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDue
 
 // Sweep brings the records that it names up to date.
 func Sweep(st *state.State, c *boardpb.Command, o *boardpb.AttachmentSweep) *boardpb.Result {
-	s := survey{graceMs: cmp.Or(st.Cluster().AttachmentGraceMs, state.DefaultAttachmentGraceMs)}
+	s := survey{graceMs: cmp.Or(st.Cluster().AttachmentGraceMs, limits.DefaultAttachmentGraceMs)}
 	s.users, s.complete = st.FileUsers(o.Files)
 	x := st.BeginTxn(state.ClusterBoard, c)
 	for _, sha := range o.Files {

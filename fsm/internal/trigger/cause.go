@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/triggerinput"
 )
 
 const (
@@ -77,7 +78,7 @@ func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 	e := x.EntryAt(ref.Key, ref.Number)
 	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue(), Source: e.GetSource(), Attachments: e.GetAttachments()}
 	if e.GetTriggered() { // a reader of this version need not be one of its cause
-		f.Value, f.Attachments = state.WithheldInput(e.Value), nil
+		f.Value, f.Attachments = triggerinput.Withheld(e.Value), nil
 	}
 	return f
 }

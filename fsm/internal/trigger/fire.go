@@ -7,6 +7,7 @@ import (
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -91,7 +92,7 @@ func Record(x *state.Txn) {
 }
 
 func store(x *state.Txn, f *boardpb.Firing) {
-	x.Budget().Spend(budget.Change + budget.Read*len(f.Triggers) + (len(f.Value)+state.AttachmentsBytes(f.Attachments))/bytesPerUnit)
+	x.Budget().Spend(budget.Change + budget.Read*len(f.Triggers) + (len(f.Value)+filelist.Bytes(f.Attachments))/bytesPerUnit)
 	x.PutFiring(f)
 }
 

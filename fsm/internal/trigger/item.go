@@ -8,6 +8,8 @@ import (
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -39,7 +41,7 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	e := &boardpb.Entry{Key: p.nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, ref), Cites: []string{f.Ref},
 		Triggered: true, Depth: f.Depth + 1, Chain: extend(f.Chain, t.Name), Attachments: f.Attachments}
 	e.Value = input(f, t, ref, inputLimit(x.Settings(), space))
-	x.Budget().Spend(3*budget.Change + (len(e.Value)+state.AttachmentsBytes(e.Attachments))/bytesPerUnit)
+	x.Budget().Spend(3*budget.Change + (len(e.Value)+filelist.Bytes(e.Attachments))/bytesPerUnit)
 	x.Cite(e.Cites)
 	if p.full = !p.makeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes); p.full {
 		return false
@@ -101,13 +103,13 @@ func extend(chain, name string) string {
 	if chain == "" {
 		return name
 	}
-	for chain += chainLink + name; len(chain) > state.MaxChainBytes; {
+	for chain += chainLink + name; len(chain) > limits.MaxChainBytes; {
 		_, chain, _ = strings.Cut(chain, chainLink)
 	}
 	return chain
 }
 
-// input is the JSON of an item. state.WithheldInput relies on what others wrote standing after the depth.
+// input is the JSON of an item. triggerinput.Withheld relies on what others wrote standing after the depth.
 func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []byte {
 	out := append(make([]byte, 0, 256+len(f.Value)), '{')
 	for _, field := range [...][2]string{{"ref", ref}, {"key", f.Key}, {"author", f.Author}, {"trigger", t.Name}, {"event", t.Event.Word()}} {

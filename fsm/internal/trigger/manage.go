@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -22,15 +23,15 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 // add takes the same trigger twice without a change, so that a script which sets a board up can run again.
 func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	t := &boardpb.Trigger{Name: o.Name, On: o.On, Post: board.ItemPrefix(o.Post), Event: cmp.Or(o.Event, onWrite),
-		MaxDepth: cmp.Or(o.MaxDepth, state.DefaultTriggerDepth), Author: board.Caller(x), Rev: x.Rev(), WallMs: x.Wall()}
+		MaxDepth: cmp.Or(o.MaxDepth, boardpb.DefaultTriggerDepth), Author: board.Caller(x), Rev: x.Rev(), WallMs: x.Wall()}
 	if r := board.CheckTrigger(x, t); r != nil {
 		return r
 	}
 	added := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*", Tally: &boardpb.Tally{}}
 	switch old := x.Trigger(t.Name); {
-	case old == nil && x.TriggerCount() >= state.MaxTriggers:
+	case old == nil && x.TriggerCount() >= limits.MaxTriggers:
 		r := refuse(boardpb.Code_CODE_TOO_LARGE, t.Name)
-		r.Got, r.Limit = state.MaxTriggers, state.MaxTriggers
+		r.Got, r.Limit = limits.MaxTriggers, limits.MaxTriggers
 		return r
 	case old == nil:
 		x.PutTrigger(t)

@@ -7,6 +7,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/triggerinput"
 )
 
 // A record is what a search ranks. One of the first three fields is set, and holds until the walk goes on.
@@ -90,7 +91,7 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 		return false
 	}
 	cause, _ := state.ParseRef(e.Cites[0])
-	return cause.Kind == state.RefKey && s.hasKey(cause.Key) && !state.HasCopiedReason(e.Value) && s.isCurrent(cause)
+	return cause.Kind == state.RefKey && s.hasKey(cause.Key) && !triggerinput.HasCopiedReason(e.Value) && s.isCurrent(cause)
 }
 
 func (s *records) isCurrent(ref state.Ref) bool {
@@ -100,7 +101,7 @@ func (s *records) isCurrent(ref state.Ref) bool {
 
 // copiesReplaced tells the input of a triggered item whose key has another value by now.
 func (s *records) copiesReplaced(e *boardpb.Entry) bool {
-	if !e.Triggered || !state.HasCopiedValue(e.Value) {
+	if !e.Triggered || !triggerinput.HasCopiedValue(e.Value) {
 		return false
 	}
 	cause, _ := state.ParseRef(e.Cites[0])

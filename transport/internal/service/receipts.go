@@ -12,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/triggerinput"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
@@ -376,7 +377,7 @@ func showing(entries ...*boardpb.Entry) (all []shown) {
 func showingCause(b *state.Board, input shown) []shown {
 	ref, _ := state.ParseRef(input.ref)
 	e := b.EntryAt(ref.Key, input.version)
-	if !e.GetTriggered() || !state.HasCopiedValue(e.Value) {
+	if !e.GetTriggered() || !triggerinput.HasCopiedValue(e.Value) {
 		return nil
 	}
 	ref, _ = state.ParseRef(e.Cites[0])

@@ -12,7 +12,6 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -52,7 +51,7 @@ raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify
 	c.Flags().StringVar(&op.Post, "post", "", "begin the key of each item with this `prefix`, such as claims/verify/ or claims/verify-")
 	c.Flags().StringVar(&event, "event", "write", "react to this event: write, done, parked, invalidated or question")
 	c.Flags().BoolVar(&op.Existing, "existing", false, "also post an item for what is there already")
-	c.Flags().Uint32Var(&op.MaxDepth, "max-depth", state.DefaultTriggerDepth, "park an item that more than this many triggers in a row have led to")
+	c.Flags().Uint32Var(&op.MaxDepth, "max-depth", boardpb.DefaultTriggerDepth, "park an item that more than this many triggers in a row have led to")
 	cli.CompleteFlag(c, "event", cobra.FixedCompletions([]string{"write", "done", "parked", "invalidated", "question"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }
@@ -67,7 +66,7 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	case op.On == "" || op.Post == "":
 		return exitcode.Usagef(a.console.Hint("{trigger-add $name}", op.Name), "a trigger needs --on and --post")
 	case op.MaxDepth == 0:
-		return exitcode.Usagef(fmt.Sprintf("give 1 to %d", state.MaxTriggerDepth), "--max-depth 0 would park every item")
+		return exitcode.Usagef(fmt.Sprintf("give 1 to %d", boardpb.MaxTriggerDepth), "--max-depth 0 would park every item")
 	}
 	r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 	if err != nil {

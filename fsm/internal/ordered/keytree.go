@@ -1,11 +1,11 @@
-package state
+package ordered
 
 import "slices"
 
-// keyTree is the ordered index of a Table: a B+ tree whose nodes are copied when a View may hold them.
+// Tree is the ordered index of a state.Table: a B+ tree whose nodes are copied when a View may hold them.
 // Keys mostly arrive in rising runs. The general B-tree that the other orders use then leaves every node
 // half empty, whereas this one trims the half that stays behind.
-type keyTree[V any] struct {
+type Tree[V any] struct {
 	root *treeNode[V]
 	size int
 	age  uint64 // how often it was copied: only the nodes of this age may be changed in place
@@ -50,15 +50,16 @@ func (n *treeNode[V]) childFor(key string) int {
 func (n *treeNode[V]) width() int { return len(n.items) + len(n.children) }
 
 // Copy returns the tree as it is now, for reading only.
-func (t *keyTree[V]) Copy() keyTree[V] {
+func (t *Tree[V]) Copy() Tree[V] {
 	t.age++
-	return keyTree[V]{root: t.root, size: t.size}
+	return Tree[V]{root: t.root, size: t.size}
 }
 
-func (t *keyTree[V]) Len() int { return t.size }
+// Len is the number of keys.
+func (t *Tree[V]) Len() int { return t.size }
 
 // own makes a node one that may be changed.
-func (t *keyTree[V]) own(at **treeNode[V]) *treeNode[V] {
+func (t *Tree[V]) own(at **treeNode[V]) *treeNode[V] {
 	if n := *at; n.age != t.age {
 		*at = &treeNode[V]{t.age, withRoom(n.items), withRoom(n.children)}
 	}
@@ -73,7 +74,7 @@ func withRoom[T any](list []T) []T {
 }
 
 // Add adds a key that the tree does not have.
-func (t *keyTree[V]) Add(key string, value V) {
+func (t *Tree[V]) Add(key string, value V) {
 	t.size++
 	if t.root == nil {
 		t.root = &treeNode[V]{age: t.age, items: []keyed[V]{{key, value}}}
@@ -128,7 +129,7 @@ func halves[T any](list []T) (lower, upper []T) {
 }
 
 // Remove takes out a key that the tree has.
-func (t *keyTree[V]) Remove(key string) {
+func (t *Tree[V]) Remove(key string) {
 	t.size--
 	t.remove(t.own(&t.root), key)
 	for len(t.root.children) == 1 {
@@ -139,7 +140,7 @@ func (t *keyTree[V]) Remove(key string) {
 	}
 }
 
-func (t *keyTree[V]) remove(n *treeNode[V], key string) {
+func (t *Tree[V]) remove(n *treeNode[V], key string) {
 	if n.children == nil {
 		i, _ := findKey(n.items, key)
 		n.items = slices.Delete(n.items, i, i+1)
@@ -159,7 +160,7 @@ func (t *keyTree[V]) remove(n *treeNode[V], key string) {
 }
 
 // merge makes one node of a child and the next one.
-func (t *keyTree[V]) merge(n *treeNode[V], i int) {
+func (t *Tree[V]) merge(n *treeNode[V], i int) {
 	lower, upper := n.children[i].value, n.children[i+1]
 	both := &treeNode[V]{age: t.age}
 	if lower.children == nil {
@@ -173,7 +174,7 @@ func (t *keyTree[V]) merge(n *treeNode[V], i int) {
 }
 
 // Get returns the value of a key.
-func (t *keyTree[V]) Get(key string) (value V, found bool) {
+func (t *Tree[V]) Get(key string) (value V, found bool) {
 	n := t.root
 	if n == nil {
 		return value, false
@@ -188,10 +189,11 @@ func (t *keyTree[V]) Get(key string) (value V, found bool) {
 	return value, found
 }
 
-// Scan calls each for all keys in order, until it answers false. Ascend does that from one key on.
-func (t *keyTree[V]) Scan(each func(string, V) bool) { t.Ascend("", each) }
+// Scan calls each for all keys in order, until it answers false.
+func (t *Tree[V]) Scan(each func(string, V) bool) { t.Ascend("", each) }
 
-func (t *keyTree[V]) Ascend(from string, each func(string, V) bool) {
+// Ascend is Scan from one key on.
+func (t *Tree[V]) Ascend(from string, each func(string, V) bool) {
 	if t.root != nil {
 		t.root.ascend(from, each)
 	}
@@ -222,14 +224,15 @@ func (n *treeNode[V]) ascend(from string, each func(string, V) bool) bool {
 	return true
 }
 
-// Reverse is Scan backwards. Descend does that from one key down.
-func (t *keyTree[V]) Reverse(each func(string, V) bool) {
+// Reverse is Scan backwards.
+func (t *Tree[V]) Reverse(each func(string, V) bool) {
 	if t.root != nil {
 		t.root.descend(nil, each)
 	}
 }
 
-func (t *keyTree[V]) Descend(from string, each func(string, V) bool) {
+// Descend is Reverse from one key down.
+func (t *Tree[V]) Descend(from string, each func(string, V) bool) {
 	if t.root != nil {
 		t.root.descend(&from, each)
 	}
@@ -264,7 +267,7 @@ func (n *treeNode[V]) descend(from *string, each func(string, V) bool) bool {
 }
 
 // Max returns the last key with its value.
-func (t *keyTree[V]) Max() (key string, value V, found bool) {
+func (t *Tree[V]) Max() (key string, value V, found bool) {
 	t.Reverse(func(k string, v V) bool { key, value, found = k, v, true; return false })
 	return key, value, found
 }

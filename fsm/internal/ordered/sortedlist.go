@@ -1,14 +1,14 @@
-package state
+package ordered
 
 import (
 	"slices"
 	"sort"
 )
 
-// sortedList is an ordered set for what mostly comes at the end and goes at the front: deadlines, ready
+// List is an ordered set for what mostly comes at the end and goes at the front: deadlines, ready
 // items and history. Both cost no search, and the blocks that rising values leave behind are full. A long
 // list has several runs, so that a change in its middle moves the blocks of only one. No View may hold it.
-type sortedList[T interface{ before(T) bool }] struct {
+type List[T interface{ Before(T) bool }] struct {
 	runs []sortedRun[T] // only a sole run may be empty
 	size int
 }
@@ -16,10 +16,11 @@ type sortedList[T interface{ before(T) bool }] struct {
 // runBlocks is the most blocks that a run has.
 const runBlocks = 512
 
-func (l *sortedList[T]) Len() int { return l.size }
+// Len is the number of values.
+func (l *List[T]) Len() int { return l.size }
 
 // Min returns the first value.
-func (l *sortedList[T]) Min() (v T, found bool) {
+func (l *List[T]) Min() (v T, found bool) {
 	if l.size == 0 {
 		return v, false
 	}
@@ -27,19 +28,19 @@ func (l *sortedList[T]) Min() (v T, found bool) {
 }
 
 // runFor is the place of the run that would hold a value.
-func (l *sortedList[T]) runFor(v T) int {
+func (l *List[T]) runFor(v T) int {
 	switch last := len(l.runs) - 1; {
-	case last == 0 || !v.before(l.runs[last].first()):
+	case last == 0 || !v.Before(l.runs[last].first()):
 		return last
-	case v.before(l.runs[1].first()):
+	case v.Before(l.runs[1].first()):
 		return 0
 	default:
-		return sort.Search(last, func(i int) bool { return v.before(l.runs[i+1].first()) })
+		return sort.Search(last, func(i int) bool { return v.Before(l.runs[i+1].first()) })
 	}
 }
 
 // Set adds a value, unless the list has it.
-func (l *sortedList[T]) Set(v T) {
+func (l *List[T]) Set(v T) {
 	if l.runs == nil {
 		l.runs = make([]sortedRun[T], 1)
 	}
@@ -54,7 +55,7 @@ func (l *sortedList[T]) Set(v T) {
 }
 
 // Delete takes a value out, and tells whether the list had it.
-func (l *sortedList[T]) Delete(v T) (found bool) {
+func (l *List[T]) Delete(v T) (found bool) {
 	if l.size == 0 {
 		return false
 	}
@@ -68,10 +69,11 @@ func (l *sortedList[T]) Delete(v T) (found bool) {
 	return true
 }
 
-// Scan calls each for all values in order, until it answers false. Ascend does that from one value on.
-func (l *sortedList[T]) Scan(each func(T) bool) { l.walk(0, 0, 0, each) }
+// Scan calls each for all values in order, until it answers false.
+func (l *List[T]) Scan(each func(T) bool) { l.walk(0, 0, 0, each) }
 
-func (l *sortedList[T]) Ascend(from T, each func(T) bool) {
+// Ascend is Scan from one value on.
+func (l *List[T]) Ascend(from T, each func(T) bool) {
 	if l.size > 0 {
 		run := l.runFor(from)
 		block, i := l.runs[run].find(from)
@@ -79,7 +81,7 @@ func (l *sortedList[T]) Ascend(from T, each func(T) bool) {
 	}
 }
 
-func (l *sortedList[T]) walk(run, block, i int, each func(T) bool) {
+func (l *List[T]) walk(run, block, i int, each func(T) bool) {
 	for ; run < len(l.runs) && l.runs[run].walk(block, i, each); run++ {
 		block, i = 0, 0
 	}

@@ -1,4 +1,4 @@
-package state
+package ordered
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ func upTo(n int, walk func(func(string, int) bool)) (got []string) {
 	return got
 }
 
-func compareTrees(t *testing.T, tree *keyTree[int], model *btree.Map[string, int], key string, n int) {
+func compareTrees(t *testing.T, tree *Tree[int], model *btree.Map[string, int], key string, n int) {
 	t.Helper()
 	from := func(walk func(string, func(string, int) bool)) []string {
 		return upTo(n, func(each func(string, int) bool) { walk(key, each) })
@@ -44,7 +44,7 @@ func TestTheKeyTreeAndItsCopiesAgreeWithAModel(t *testing.T) {
 	}
 	falling := slices.Clone(rising)
 	slices.Reverse(falling)
-	var tree keyTree[int]
+	var tree Tree[int]
 	var model btree.Map[string, int]
 	var copies []func()
 	for _, order := range [][]int{rising, dice.Perm(keys), falling, falling, dice.Perm(keys), dice.Perm(keys)[:keys*9/10], dice.Perm(keys), rising} {
@@ -72,11 +72,11 @@ func TestTheKeyTreeAndItsCopiesAgreeWithAModel(t *testing.T) {
 
 type plainNumber int
 
-func (a plainNumber) before(b plainNumber) bool { return a < b } //nolint:unused // sortedList calls it
+func (a plainNumber) Before(b plainNumber) bool { return a < b }
 
 func TestTheSortedListAgreesWithAModel(t *testing.T) {
 	dice := rand.New(rand.NewPCG(5, 6))
-	var list sortedList[plainNumber]
+	var list List[plainNumber]
 	var model []plainNumber
 	for step := range 40_000 {
 		v, adds := plainNumber(dice.IntN(1500)), dice.IntN(20) < []int{15, 0, 10, 19, 3}[step/4000%5]
@@ -113,7 +113,7 @@ func TestTheSortedListAgreesWithAModel(t *testing.T) {
 func TestALongSortedListHasShortRuns(t *testing.T) {
 	const n = 4 * runBlocks * listBlock
 	dice := rand.New(rand.NewPCG(7, 8))
-	var list sortedList[plainNumber]
+	var list List[plainNumber]
 	var model btree.Set[plainNumber]
 	compare := func() {
 		t.Helper()

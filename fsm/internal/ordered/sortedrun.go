@@ -1,10 +1,10 @@
-package state
+package ordered
 
 import "slices"
 
-// sortedRun is one part of a sortedList. A change in its middle searches twice and moves a part of one block,
+// sortedRun is one part of a List. A change in its middle searches twice and moves a part of one block,
 // and now and then the list of blocks.
-type sortedRun[T interface{ before(T) bool }] struct {
+type sortedRun[T interface{ Before(T) bool }] struct {
 	blocks [][]T // only a sole block may be empty
 	size   int
 }
@@ -16,11 +16,11 @@ func (l *sortedRun[T]) first() T { return l.blocks[0][0] }
 
 // find is the place of the first value that is not before v. If there is none, i is the end of the last block.
 func (l *sortedRun[T]) find(v T) (block, i int) {
-	if !l.blocks[0][0].before(v) {
+	if !l.blocks[0][0].Before(v) {
 		return 0, 0
 	}
 	for end := len(l.blocks) - 1; block < end; {
-		if middle := (block + end) / 2; l.blocks[middle][len(l.blocks[middle])-1].before(v) {
+		if middle := (block + end) / 2; l.blocks[middle][len(l.blocks[middle])-1].Before(v) {
 			block = middle + 1
 		} else {
 			end = middle
@@ -28,7 +28,7 @@ func (l *sortedRun[T]) find(v T) (block, i int) {
 	}
 	values := l.blocks[block]
 	for end := len(values); i < end; {
-		if middle := (i + end) / 2; values[middle].before(v) {
+		if middle := (i + end) / 2; values[middle].Before(v) {
 			i = middle + 1
 		} else {
 			end = middle
@@ -44,8 +44,8 @@ func (l *sortedRun[T]) Set(v T) {
 	}
 	block := len(l.blocks) - 1
 	i := len(l.blocks[block])
-	if l.size > 0 && !l.blocks[block][i-1].before(v) {
-		if block, i = l.find(v); !v.before(l.blocks[block][i]) {
+	if l.size > 0 && !l.blocks[block][i-1].Before(v) {
+		if block, i = l.find(v); !v.Before(l.blocks[block][i]) {
 			return
 		}
 	}
@@ -76,7 +76,7 @@ func (l *sortedRun[T]) Delete(v T) (found bool) {
 	}
 	block, i := l.find(v)
 	values := l.blocks[block]
-	if i == len(values) || v.before(values[i]) {
+	if i == len(values) || v.Before(values[i]) {
 		return false
 	}
 	l.size--

@@ -1,0 +1,50 @@
+package filelist
+
+import (
+	"slices"
+
+	"raftboard/fsm/internal/limits"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attachname"
+)
+
+// attachmentOverhead is what a reference counts for beside its name: its hash, its message and its count.
+const attachmentOverhead = 256
+
+// Bytes is what a list of files counts against a board's cap. It takes less than that in an answer.
+func Bytes(files []*boardpb.Attachment) (n int) {
+	for _, a := range files {
+		n += attachmentOverhead + len(a.GetName())
+	}
+	return n
+}
+
+// Same tells whether two lists give the same names to the same contents, in any order.
+func Same(a, b []*boardpb.Attachment) bool {
+	if len(a) != len(b) || len(a) == 0 {
+		return len(a) == len(b)
+	}
+	contents := make(map[string]string, len(a))
+	for _, file := range a {
+		contents[file.Name] = file.Sha256
+	}
+	return !slices.ContainsFunc(b, func(file *boardpb.Attachment) bool { return contents[file.Name] != file.Sha256 })
+}
+
+// Check says why no version can have these files, or returns "".
+func Check(files []*boardpb.Attachment) (why string) {
+	if len(files) == 0 {
+		return ""
+	}
+	names := make([]string, len(files))
+	for i, a := range files {
+		if !attachname.IsHex(a.GetSha256(), attachname.HashDigits) || a.Size > limits.MaxAttachmentBytes {
+			return "each file needs the size and the sha256 that its upload gave"
+		}
+		names[i] = a.Name
+	}
+	if err := attachname.CheckAll(names); err != nil {
+		return err.Error()
+	}
+	return ""
+}

@@ -1,0 +1,54 @@
+package leaseinfo
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// RefOfItem names an item in a way that a later one under its key does not match.
+func RefOfItem(l *boardpb.Lease) *boardpb.ItemRef {
+	return &boardpb.ItemRef{Key: strings.Clone(l.Key), PostedPos: l.PostedPos}
+}
+
+// OwnerOfAttempt is who made an attempt at an item, or "" if the item, which may be nil, does not list it.
+func OwnerOfAttempt(l *boardpb.Lease, generation uint64) string {
+	if !l.GetPosted() {
+		return ""
+	}
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == generation {
+		return l.Owner
+	}
+	if i := slices.IndexFunc(l.Previous, func(p *boardpb.Previous) bool { return p.Generation == generation }); i >= 0 {
+		return l.Previous[i].Owner
+	}
+	return ""
+}
+
+// SinceGrant tells whether a moment came after the latest grant of an item. Wall time decides, because a restore keeps
+// its order, and board time while wall time stands still.
+func SinceGrant(l *boardpb.Lease, wallMs, tMs int64) bool {
+	return wallMs > l.AcquiredWallMs || wallMs == l.AcquiredWallMs && tMs > l.AcquiredTMs
+}
+
+// SentSinceGrant is SinceGrant for a message, whose rev also tells within one millisecond.
+func SentSinceGrant(l *boardpb.Lease, m *boardpb.Message) bool {
+	return m.Rev > l.Rev || SinceGrant(l, m.WallMs, m.TMs)
+}
+
+// ReplacedInput is the ref of the input of an item's last ended attempt, or "" unless an edit has replaced that input.
+func ReplacedInput(l *boardpb.Lease) string {
+	if len(l.GetPrevious()) == 0 {
+		return ""
+	}
+	return l.Previous[0].InputRef
+}
+
+// WithReplacedInput keeps the reason of a failure from being read as that of an input which was edited in since.
+func WithReplacedInput(l *boardpb.Lease, reason string) string {
+	if ref := ReplacedInput(l); ref != "" && reason != "" && !l.Cancelled {
+		return reason + " (with the earlier input " + ref + ")"
+	}
+	return reason
+}

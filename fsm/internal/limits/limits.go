@@ -1,0 +1,29 @@
+package limits
+
+// The limits of triggers.
+const (
+	MaxTriggers   = 256 // of a board
+	MaxChainBytes = 200 // of their names, in the input of an item
+)
+
+// The limits of reviews and pointers.
+const (
+	MaxReviewNoteBytes  = 16 << 10
+	MaxPointerNameBytes = 256
+	MaxPointerBytes     = 2 << 10
+	MaxPointers         = 1024 // on one board
+)
+
+// MaxMarkedAttempts is how many attempts one command marks messages for.
+const MaxMarkedAttempts = 200
+
+// The limits of attachments.
+const (
+	MaxAttachmentBytes       = 1 << 50 // the most that a board may allow a file, a version or itself
+	DefaultAttachmentGraceMs = 30 * 86_400_000
+	MinAttachmentGraceMs     = 1000
+	MaxAttachmentGraceMs     = 3660 * 86_400_000
+)
+
+// MaxOutdatedKeys is how many outdated items the answer to a retry names.
+const MaxOutdatedKeys = 10
