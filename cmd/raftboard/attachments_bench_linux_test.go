@@ -21,11 +21,12 @@ import (
 var (
 	attachmentMB     = flag.Int64("attachment-mb", 2000, "the size of the file in BenchmarkAttachments")
 	attachmentRounds = flag.Int("attachment-rounds", 3, "the files that BenchmarkAttachments moves, all of which stay in the store")
+	attachmentDir    = flag.String("attachment-dir", "", "where BenchmarkAttachments keeps its files and its directory store, if not on the disk of the nodes")
 )
 
 func BenchmarkAttachments(b *testing.B) {
 	b.Run("directory", func(b *testing.B) {
-		dir := b.TempDir()
+		dir := dirForFiles(b)
 		compareWithRclone(b, dir, dir)
 	})
 	b.Run("s3", func(b *testing.B) {
@@ -36,6 +37,15 @@ func BenchmarkAttachments(b *testing.B) {
 		compareWithRclone(b, "s3://"+bucket+"/bench", "s3:"+bucket)
 	})
 	b.Run("without-files", compareSilentItems)
+}
+
+func dirForFiles(b *testing.B) string {
+	dir, err := os.MkdirTemp(*attachmentDir, "attachments")
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
 }
 
 // transferSample is what one program has needed in one direction.
@@ -52,7 +62,7 @@ func compareWithRclone(b *testing.B, store, remote string) {
 	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
 		b.Fatalf("%v\n%s", err, out)
 	}
-	c, dir := startJobCluster(b, binary, "--attachments="+store), b.TempDir()
+	c, dir := startJobCluster(b, binary, "--attachments="+store), dirForFiles(b)
 	c.check(c.AwaitLevel(b.Context()))
 	var before []int64
 	for _, node := range c.Nodes {
