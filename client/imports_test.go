@@ -24,6 +24,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/attachname": true, "raftboard/internal/stepkey": true, "raftboard/internal/invite": true, "raftboard/internal/profile": true, "raftboard/internal/egress": true,
 		"raftboard/transport/certs":   true, // TLS: the standard library and gRPC
 		"raftboard/internal/workpath": true, "raftboard/internal/partway": true, "raftboard/internal/workerlimit": true, "raftboard/internal/keyset": true,
+		"raftboard/internal/attachfile": true, "raftboard/internal/units": true,
 		"raftboard/internal/transfer": true, "raftboard/internal/joblog": true, "raftboard/internal/logtail": true, "raftboard/internal/secrets": true, "raftboard/internal/recipient": true,
 		"raftboard/internal/planted": true} // of the fault tests: empty without their build tag
 	seen := 0
