@@ -3,6 +3,8 @@ package cli
 import (
 	"cmp"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -90,7 +92,19 @@ func (v *ValueFlags) ReadBeside(files []string, in *userfile.Reader, args []stri
 	if _, missing := os.Stat(First(args)); err != nil && len(files) > 0 && missing == nil { // as after --attach *.pdf
 		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory", "%q is a file, and stands in the place of the value", args[0])
 	}
+	if len(files) > 0 && v.Text && isLeftOutFile(First(args), files) {
+		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory; to store the path as text, give - and pipe it in",
+			"%q is a file, and stands in the place of the value", args[0])
+	}
 	return raw, err
+}
+
+// isLeftOutFile tells whether a text is probably the second match of a pattern after --attach.
+func isLeftOutFile(text string, attached []string) bool {
+	info, err := os.Stat(text)
+	return err == nil && !info.IsDir() &&
+		!slices.ContainsFunc(attached, func(path string) bool { return filepath.Clean(path) == filepath.Clean(text) }) &&
+		slices.ContainsFunc(attached, func(path string) bool { return filepath.Dir(path) == filepath.Dir(text) })
 }
 
 // ReadText gets a text: the argument, or - for standard input, or --file. A leading @ names no file here.

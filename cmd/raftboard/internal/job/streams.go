@@ -19,7 +19,7 @@ import (
 var (
 	// ErrTooLarge says that a command printed more than a value can hold.
 	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
-	errNotText  = errors.New("the output is not UTF-8, or contains a NUL; encode it, for example with base64")
+	errNotText  = errors.New("the output is not UTF-8, or contains a NUL; write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64")
 )
 
 // inputOf is what a command reads for an item: a JSON string as plain text, and any other value as

@@ -125,7 +125,7 @@ func (d *Downloader) Finish(err error) error {
 		text := cli.CountOf(len(d.failures), "file") + " could not be downloaded:\n  " + strings.Join(d.failures, "\n  ")
 		if err == nil {
 			return &exitcode.Error{Status: exitcode.Other, Msg: text,
-				Hint: "move away what is in their place, or repair a lost file by attaching the same content to a new key; a second run fetches only these"}
+				Hint: "if another file is in the way, move it or name another directory; if the store has lost one, attach the same content to a new key; a second run fetches only these"}
 		}
 		d.console.WarnOfLoss("warning: %s", text)
 	case err == nil && d.files == 0:

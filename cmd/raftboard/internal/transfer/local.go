@@ -59,7 +59,7 @@ func Find(paths []string, before ...File) ([]File, error) {
 		names = append(names, f.Name)
 	}
 	if err := attachname.CheckAll(names); err != nil {
-		return nil, refuse("rename the file, or attach a directory or an archive that holds the files", "%v", err)
+		return nil, refuse("rename the file, or attach an archive that holds the files", "%v", err)
 	}
 	return files, nil
 }

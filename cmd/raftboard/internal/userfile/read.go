@@ -148,7 +148,7 @@ func CheckText(what, text string) error {
 			if enc := MarkedEncoding(text); c == 0 || enc != nil && enc != unicode.UTF8 {
 				from = "utf-16"
 			}
-			return refuse(boardpb.Code_CODE_BAD_ENCODING, "convert it to UTF-8 first, for example with iconv -f "+from+" -t utf-8",
+			return refuse(boardpb.Code_CODE_BAD_ENCODING, "convert it to UTF-8 first, for example with iconv -f "+from+" -t utf-8; post, set, append and complete take a PDF or a picture with --attach",
 				"%s is not UTF-8, or has a NUL, at byte %d (line %d)", what, at, lineAt(text, at))
 		}
 	}
