@@ -97,12 +97,7 @@ func TestPowerIsCutAndDisksFailAndTheClusterComesBack(t *testing.T) {
 
 	do(t, c.Disk(node, nemesis.DiskFault{Full: true}))
 	still(t, c, node, cl, 20)
-	do(t, c.Disk(node, nemesis.DiskFault{}))
-	if died := c.Died(node); died != nil {
-		t.Logf("of a full disk: %v", died)
-		do(t, c.Start(node))
-	}
-	ready(t, c)
+	emptied(t, c, node, false)
 	eventually(t, "a snapshot of its own", 20*time.Second, func() bool {
 		set(t, cl, "reg/flow", "more")
 		s, err := c.Status(t.Context(), node)

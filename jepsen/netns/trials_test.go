@@ -60,9 +60,17 @@ func filled(t *testing.T, c *netns.Cluster, dir string, node int, between func()
 func emptied(t *testing.T, c *netns.Cluster, node int, ended bool) {
 	t.Helper()
 	do(t, c.Disk(node, nemesis.DiskFault{}))
-	if ended || c.Died(node) != nil {
+	if ended {
 		do(t, c.Start(node))
 	}
+	eventually(t, "the node is ready again", 30*time.Second, func() bool {
+		if !ended && c.Died(node) != nil { // it may still have been stopping when the space came back
+			ended = true
+			do(t, c.Start(node))
+		}
+		s, err := c.Status(t.Context(), node)
+		return err == nil && s.Ready
+	})
 	ready(t, c)
 }
 
