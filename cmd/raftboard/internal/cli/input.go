@@ -89,22 +89,18 @@ func (v *ValueFlags) ReadBeside(files []string, in *userfile.Reader, args []stri
 		return []byte("null"), nil
 	}
 	raw, err := v.Read(in, args)
-	if _, missing := os.Stat(First(args)); err != nil && len(files) > 0 && missing == nil { // as after --attach *.pdf
-		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory", "%q is a file, and stands in the place of the value", args[0])
-	}
-	if len(files) > 0 && v.Text && isLeftOutFile(First(args), files) {
-		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory; to store the path as text, give - and pipe it in",
+	// The shell turns --attach *.pdf into one attachment and a value.
+	if info, missing := os.Stat(First(args)); len(files) > 0 && missing == nil && (err != nil || v.Text && !info.IsDir() && isLeftOut(args[0], files)) {
+		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory; to store the path itself, pipe it to --text -",
 			"%q is a file, and stands in the place of the value", args[0])
 	}
 	return raw, err
 }
 
-// isLeftOutFile tells whether a text is probably the second match of a pattern after --attach.
-func isLeftOutFile(text string, attached []string) bool {
-	info, err := os.Stat(text)
-	return err == nil && !info.IsDir() &&
-		!slices.ContainsFunc(attached, func(path string) bool { return filepath.Clean(path) == filepath.Clean(text) }) &&
-		slices.ContainsFunc(attached, func(path string) bool { return filepath.Dir(path) == filepath.Dir(text) })
+// isLeftOut tells whether a file lies beside an attached one without being attached itself.
+func isLeftOut(file string, attached []string) bool {
+	return !slices.ContainsFunc(attached, func(path string) bool { return filepath.Clean(path) == filepath.Clean(file) }) &&
+		slices.ContainsFunc(attached, func(path string) bool { return filepath.Dir(path) == filepath.Dir(file) })
 }
 
 // ReadText gets a text: the argument, or - for standard input, or --file. A leading @ names no file here.
