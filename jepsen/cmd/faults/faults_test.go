@@ -38,6 +38,7 @@ func TestACommandLineThatMakesNoSenseIsNoVerdict(t *testing.T) {
 		"a fault sim does not have": {[]string{"run", "--nemesis", "cpu"}, "use --driver netns"},
 		"no such column":            {[]string{"matrix", "--columns", "N99"}, "there are N0"},
 		"a workload twice":          {[]string{"run", "--workload", "locks,work,locks"}, "none twice"},
+		"no jobs for the grid":      {[]string{"matrix", "--jobs", "0"}, "--jobs 0"},
 		"no jobs":                   {[]string{"run", "--jobs", "0"}, "--jobs 0"},
 		"no such row":               {[]string{"matrix", "--workloads", "nonsense"}, "there are register"},
 		"a cell of the night":       {[]string{"matrix", "--workloads", "soak"}, "--nightly"},

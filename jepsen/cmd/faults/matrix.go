@@ -24,6 +24,7 @@ type matrixFlags struct {
 	rate      int
 	seed      uint64
 	seeds     int
+	jobs      int
 	nightly   bool
 	budget    time.Duration
 	workloads []string
@@ -45,6 +46,7 @@ func matrixCommand() *cobra.Command {
 	fs.IntVar(&f.rate, "rate", 0, "operations per second of all clients")
 	fs.Uint64Var(&f.seed, "seed", 1, "the first")
 	fs.IntVar(&f.seeds, "seeds", 1, "runs of each cell")
+	fs.IntVar(&f.jobs, "jobs", 1, jobsUsage)
 	fs.BoolVar(&f.nightly, "nightly", false, "also the cells of the night")
 	fs.DurationVar(&f.budget, "budget", 0, "begin no further run after this long; cells that were not run are listed (0: no bound)")
 	fs.StringSliceVar(&f.workloads, "workloads", nil, "only these")
@@ -107,7 +109,7 @@ func without(names, missing []string) (left []string) {
 }
 
 func (f *matrixFlags) run(cmd *cobra.Command) error {
-	if err := errors.Join(checkOutput(f.output), checkZeros(cmd, "time", "rate", "seeds")); err != nil {
+	if err := errors.Join(checkOutput(f.output), checkZeros(cmd, "time", "rate", "seeds", "jobs")); err != nil {
 		return err
 	}
 	plans, impossible, err := f.plans()
@@ -136,7 +138,7 @@ func (f *matrixFlags) run(cmd *cobra.Command) error {
 		}
 		slice := plans[:min(len(plans), cmp.Or(f.slice(), 1))]
 		plans = plans[len(slice):]
-		err := runAll(cmd.Context(), b, slice, 1, f.dir, false, func(o suite.Outcome) {
+		err := runAll(cmd.Context(), b, slice, f.jobs, f.dir, false, func(o suite.Outcome) {
 			worst, outcomes = suite.Worst(worst, o.Verdict), append(outcomes, o)
 			show(o)
 		})
@@ -184,8 +186,8 @@ func (f *matrixFlags) command(cmd *cobra.Command) string {
 // slice is how many runs go to the test binary at a time: enough to keep it busy, few enough
 // that the budget is looked at.
 func (f *matrixFlags) slice() int {
-	if f.driver == suite.Sim {
+	if f.driver == suite.Sim || f.jobs > 1 && f.budget == 0 {
 		return 40
 	}
-	return 1
+	return f.jobs
 }

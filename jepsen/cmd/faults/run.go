@@ -71,7 +71,7 @@ func runCommand() *cobra.Command {
 	f.IntVar(&plan.Rate, "rate", 0, "operations per second of all clients (50 on sim or with --network, 200 on netns)")
 	f.Uint64Var(&plan.Seed, "seed", 1, "of what clients and nemeses choose")
 	f.IntVar(&seeds, "seeds", 1, "so many runs, with this seed and those that follow")
-	f.IntVar(&jobs, "jobs", 1, "runs at the same time on netns, each with its own cluster (sim uses every core)")
+	f.IntVar(&jobs, "jobs", 1, jobsUsage)
 	f.StringVar(&plan.Mutant, "mutant", "", "plant this bug, see list bugs")
 	f.StringVar(&plan.Fault, "fault", "", "what every node does at named points, see list points: NAME:WHEN:DO, WHEN 3, 3+ or %3, DO panic, sleep=200ms, eio, short or hit")
 	f.BoolVar(&plan.Tagged, "tagged", false, "nodes built with failpoints and without a planted bug")
@@ -136,6 +136,8 @@ func outputDir(dir string) (_ string, done func(), err error) {
 	dir, err = os.MkdirTemp("", "raftboard-faults-")
 	return dir, func() { os.Remove(dir) }, err
 }
+
+const jobsUsage = "runs at the same time on netns, each with its own cluster (sim uses every core)"
 
 // runAll runs plans, those on virtual time together and the others jobs at a time, and tells each
 // outcome as soon as there is one. keepAll keeps the histories of runs that are VALID as well.
