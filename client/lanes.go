@@ -141,6 +141,7 @@ func (c *Client) ForgetLanes(ctx context.Context, board string, lanes []string) 
 }
 
 // forgetLanes frees this client's keys on the boards that asked for it.
+// A lane stays if one of its requests got no answer, or if it changed the cluster's grace.
 func (c *Client) forgetLanes() {
 	ctx, cancel := context.WithTimeout(c.ctx, forgetTimeout)
 	defer cancel()

@@ -13,6 +13,7 @@ import (
 // Archiving runs in steps of one commit each. A step removes most of its messages and reduces the
 // others to stubs without text. Its last message always stays as a stub and lists the removed numbers,
 // so that they still resolve to the digest. That stub is called the step's record.
+// A removed message counts for 8 bytes against its board, and a stub for about 330.
 
 // stepOrder holds the records of a desk's steps.
 func stepOrder(desk string) string { return "a" + desk + "\x00" }

@@ -162,6 +162,7 @@ func (p *packed) entryBytes() uint64 {
 }
 
 // entry, lease and kept make a new message at each call, or nil of nil.
+// A walk over many records should use Key.History, Board.PeekLeases or Board.NewestFirstLazily instead.
 func (p *packed) entry() *boardpb.Entry {
 	if p == nil {
 		return nil

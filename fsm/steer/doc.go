@@ -14,4 +14,9 @@
 //	outdated.go                      the items that have used a result which a retry sends back
 //	carryon.go                       the steps after the first, and their counts
 //	rules.go                         setting a rule, and serving the claims that waited for it
+//
+// The client sends each step of a list of keys, which travels in parts of 1,024, and each step of 128 items under a hook
+// that checks writes. Claims then wait up to 5 s for the next step. A dry run with dependents is a single step for each
+// part, and can count an item in two parts. A dry run of an edit does not find a cycle that leads through several of the
+// edited items.
 package steer

@@ -6,4 +6,6 @@
 //
 // manage.go adds and removes triggers, cause.go describes an event, fire.go decides when its items are posted,
 // item.go makes one, and existing.go goes through what was there before a trigger.
+//
+// One commit posts about 1,000 items. Claims and matching writes wait while later commits post the rest.
 package trigger

@@ -11,4 +11,6 @@
 // No part is ever written twice, so a node that wakes up late cannot change a file. The log records an upload before
 // its first byte is stored, and discards it before its first byte is deleted. So nothing is deleted by age or by a listing
 // of the whole store.
+//
+// The bytes of a repeated piece of an upload stay until the file goes, and count against no limit of the board.
 package attachments

@@ -5,4 +5,7 @@
 //
 // attempt.go and line.go take an item from its claim to the branch. follow.go keeps the branch at the tip, and
 // save.go and sweep.go look after the work that did not land.
+//
+// A person's push during a check repeats that check, up to twice. The commit hooks run a second time if one has formatted
+// files. The pre-push hook also runs when the worker starts.
 package land
