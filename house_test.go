@@ -97,15 +97,15 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":     {},
 		"fsm/pb":           {},
-		"fsm/state":        {"fsm/pb", "fsm/internal/budget", "internal/triggerinput"},
-		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/attachname"},
+		"fsm/state":        {"fsm/pb", "fsm/internal/budget", "internal/triggerinput", "internal/leaseinfo"},
+		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/attachname", "internal/attempts", "internal/leaseinfo"},
 		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget"},
-		"fsm/insight":      {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/attempts"},
+		"fsm/insight":      {"fsm/pb", "fsm/state", "fsm/board", "internal/attempts", "internal/leaseinfo"},
+		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board", "internal/inbox", "internal/leaseinfo"},
 		"fsm/files":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files"},
+		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/attempts"},
 		"node":             {"fsm", "internal/platform"},
 		"transport/pb":     {"fsm/pb"},
 		"transport/certs":  {}, // the client needs it too
@@ -142,12 +142,14 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"fsm/internal/attempts":        {"fsm/pb", "fsm/state", "internal/logtail"},
+		"internal/attemptreads":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"internal/inbox":               {"fsm/pb", "fsm/state"},
+		"internal/attempts":            {"fsm/pb", "fsm/state", "internal/logtail"},
 		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
 		"internal/attachname":          {},
 		"internal/triggerinput":        {},
 		"fsm/internal/filelist":        {"fsm/pb", "internal/attachname"},
-		"fsm/internal/leaseinfo":       {"fsm/pb"},
+		"internal/leaseinfo":           {"fsm/pb"},
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/triggerinput"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
@@ -212,7 +214,8 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", "internal/attachname", "internal/triggerinput", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", "internal/attachname", "internal/triggerinput",
+			"internal/attempts", "internal/attemptreads", "internal/inbox", "internal/leaseinfo", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

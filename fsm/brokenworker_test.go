@@ -2,15 +2,14 @@ package fsm
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attemptreads"
 )
 
 // slot opens a loop of a worker. All workers share one name, as they do with one token.
@@ -107,7 +106,7 @@ func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
 			c.other(a)
 			a.twin = a.restored()
 			for _, seconds := range c.pauses {
-				shown := insight.ProcessesOf(a.board(), "")["w1"][0]
+				shown := attemptreads.ProcessesOf(a.board(), "")["w1"][0]
 				if got := a.gets(boardpb.FieldBackingOff); got.RetryAfterMs != seconds*1000 || !shown.BackingOff || shown.Place.Host != "a" {
 					t.Fatalf("got %v and %v, want a pause of %d s", got, shown, seconds)
 				}

@@ -7,6 +7,7 @@ import (
 
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/attemptreads"
 )
 
 // Groups are forgotten when there are too many. The large one comes last, when the table is full already.
@@ -45,7 +46,7 @@ func TestPolledReadsAllocateNothingForEachItemOrEvent(t *testing.T) {
 		"failures": func() { insight.FailuresOf(b, "claims/p*", 0) },
 		"workers":  func() { insight.WorkersOf(b, "claims/p*", 0, 0, 0) },
 		"activity": func() { insight.ActivityOf(b, "claims/p*", 0, 0, 0) },
-		"runs":     func() { insight.RunsOf(b, "", "", 0) },
+		"runs":     func() { attemptreads.RunsOf(b, "", "", 0) },
 		"forecast": func() { insight.Forecasts(b, []string{"claims/p*"}, 0) },
 	} {
 		if n := testing.AllocsPerRun(1, read); n > 100 {

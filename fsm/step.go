@@ -8,13 +8,13 @@ import (
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/files"
-	"raftboard/fsm/internal/attempts"
 	"raftboard/fsm/internal/trigger"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
 	"raftboard/fsm/steer"
 	"raftboard/fsm/transcript"
+	"raftboard/internal/attempts"
 	"raftboard/internal/planted"
 )
 

@@ -5,10 +5,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
+	"raftboard/internal/leaseinfo"
 )
 
 // editedInput is the write that replaces an input, which is nil if it was lost.

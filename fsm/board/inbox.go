@@ -5,18 +5,17 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/leaseinfo"
-	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 )
 
 // constant: the operation that moves read positions.
 var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
 	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages())+len(o.GetHeld()) > 0 || o.GetJob() != nil },
 	check: func(o *boardpb.MarkRead) *boardpb.Result {
-		if len(o.Held) > limits.MaxMarkedAttempts {
-			return bad("held", "%d attempts, at most %d", len(o.Held), limits.MaxMarkedAttempts)
+		if len(o.Held) > leaseinfo.MaxMarkedAttempts {
+			return bad("held", "%d attempts, at most %d", len(o.Held), leaseinfo.MaxMarkedAttempts)
 		}
 		return nil
 	}})

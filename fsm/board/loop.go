@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 )
 
 const (

@@ -3,9 +3,9 @@ package board
 import (
 	"cmp"
 
-	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 )
 
 // askAgainMs is the pause of a worker that passes over ready items. It does not wait in line, because no change of

@@ -3,9 +3,9 @@ package board
 import (
 	"slices"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 )
 
 // parkedShown bounds the examples in a Progress; its counts are complete.

@@ -3,9 +3,9 @@ package board
 import (
 	"strings"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 	"raftboard/internal/planted"
 )
 

@@ -3,9 +3,9 @@ package board
 import (
 	"slices"
 
-	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 )
 
 // constant: the operation report. It does not say that hooks see it, because a node shows them each attempt by itself.

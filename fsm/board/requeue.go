@@ -3,9 +3,9 @@ package board
 import (
 	"fmt"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 )
 
 // itemToRequeue finds an item that must have a status, and the generation that the caller saw if it names one.

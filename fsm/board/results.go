@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"raftboard/fsm/internal/filelist"
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 )
 
 // ResultsQuery selects the items of a pattern.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/attempts"
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 )
 
 // constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 	"raftboard/internal/planted"
 )
 

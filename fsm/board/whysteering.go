@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 	"raftboard/internal/hint"
 )
 

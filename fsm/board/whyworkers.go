@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"raftboard/fsm/internal/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 	"raftboard/internal/hint"
 )
 

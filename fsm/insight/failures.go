@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 )
 
 const (
@@ -59,23 +59,11 @@ func lastFailure(l *boardpb.Lease) (f failure, failed bool) {
 	if !failed {
 		return failure{}, false
 	}
-	return failure{reasonOf(last), last.EndedWallMs}, true
+	return failure{leaseinfo.ReasonOf(last), last.EndedWallMs}, true
 }
 
 func isFailure(cause boardpb.EndedBy) bool {
 	return cause == boardpb.EndedBy_ENDED_BY_FAILED || cause == boardpb.EndedBy_ENDED_BY_EXPIRED || cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT
-}
-
-func reasonOf(attempt *boardpb.Previous) string {
-	switch {
-	case strings.TrimSpace(attempt.Reason) != "":
-		return attempt.Reason
-	case attempt.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED:
-		return "the lease expired"
-	case attempt.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED, attempt.EndedBy == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
-		return "the worker gave up the last attempt"
-	}
-	return "the attempt failed without a reason"
 }
 
 // InGroup returns a test for the items of one FailureGroup. One goroutine may use it.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/leaseinfo"
 )
 
 const previewBytes = 240

@@ -9,6 +9,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
+	"raftboard/internal/leaseinfo"
 )
 
 const workersDefault, workersMax = 100, 1000
@@ -74,7 +76,7 @@ func WorkersOf(b *state.Board, pattern string, windowMs int64, limit uint32, now
 		return true
 	})
 	b.Workers(func(l *boardpb.Loop) { // one that backs off neither holds nor waits
-		if items.isServedBy(l) {
+		if attempts.WorksOn(l, items.pattern) {
 			all.get(l.Principal).seenInLoop(b, l.Id)
 		}
 	})
@@ -142,7 +144,7 @@ func (all workersByName) count(ev *boardpb.Event) {
 func (e *WorkerError) findReason(b *state.Board) {
 	for _, attempt := range b.Lease(e.Key).GetPrevious() {
 		if attempt.Generation == e.generation && attempt.EndedWallMs == e.WallMs {
-			e.Preview = endOf(reasonOf(attempt))
+			e.Preview = endOf(leaseinfo.ReasonOf(attempt))
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package state
 
-import "raftboard/fsm/internal/leaseinfo"
+import "raftboard/internal/leaseinfo"
 
 // A worker that does not know attachments would run an item without its files. The queues therefore treat files as
 // a part of the assignee, which keeps such items in sections that this worker never looks at.

@@ -3,9 +3,8 @@ package state
 import (
 	"slices"
 
-	"raftboard/fsm/internal/leaseinfo"
-	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/leaseinfo"
 )
 
 // An item has an inbox too. Each attempt reads it from the start, because it knows nothing of what earlier ones were
@@ -61,7 +60,7 @@ func (x *Txn) AttemptPositionWith(a *boardpb.AttemptRef, through uint64, others 
 
 // ReadByJob is how far a name's own position can follow a job that has read through a message, without passing one that the job did not get.
 func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position uint64) {
-	left := limits.MaxMarkedAttempts
+	left := leaseinfo.MaxMarkedAttempts
 	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
 		m := x.b.message(n).Message
 		toItem := slices.ContainsFunc(m.ToItems, func(to *boardpb.ItemRef) bool { return to.Key == l.Key && to.PostedPos == l.PostedPos })

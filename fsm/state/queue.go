@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/leaseinfo"
 )
 
 func isReady(l *boardpb.Lease) bool   { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY }

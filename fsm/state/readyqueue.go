@@ -5,9 +5,9 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"raftboard/fsm/internal/leaseinfo"
 	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/leaseinfo"
 )
 
 // readyQueue holds the keys of ready items. Items with the same assignee and the same rules form a section, which

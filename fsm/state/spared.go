@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/leaseinfo"
 )
 
 // An item names versions: its input, its result, and while it is unfinished the partial work of its

@@ -3,8 +3,8 @@ package state
 import (
 	"slices"
 
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/leaseinfo"
 )
 
 // patternLine is the claims that wait for an item of one pattern.

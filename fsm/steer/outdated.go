@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/attempts"
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
 )
 
 // A done or held item is outdated if it began with a result that has been sent back since. That follows from the

@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/inbox"
 )
 
 const (
@@ -62,18 +63,14 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 		asked := b.Message(q.AnswersTo).GetMessage()
 		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
 	default:
-		q.Reader(b).Each(each)
+		inbox.NewReader(b, inbox.Query(q)).Each(each)
 	}
 }
 
 // IsForSession tells whether a message in a name's inbox concerns one of the name's loops. What the loop sent does not,
 // nor does a reply to another loop that still lives and will read it. Without a loop, all of them do.
 func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
-	if loop == "" || p.Message.Loop == loop {
-		return loop == ""
-	}
-	parent := b.Message(p.Message.Parent).GetMessage()
-	return parent.GetAuthor().GetId() != name || parent.Loop == loop || b.Loop(parent.Loop).GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE
+	return inbox.IsForSession(b, p, name, loop)
 }
 
 // Inbox returns a page of the chosen messages, and how many are behind it.

@@ -14,9 +14,6 @@ const (
 	MaxPointers         = 1024 // on one board
 )
 
-// MaxMarkedAttempts is how many attempts one command marks messages for.
-const MaxMarkedAttempts = 200
-
 // The limits of attachments.
 const (
 	MaxAttachmentBytes       = 1 << 50 // the most that a board may allow a file, a version or itself

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attemptreads"
 	"raftboard/internal/logtail"
 	wirepb "raftboard/transport/pb"
 )
@@ -19,7 +19,7 @@ func nowMs(b *state.Board) int64 { return max(time.Now().UnixMilli(), b.Wall()) 
 
 // outputOf is the record with an attempt's output, which in a batch is that of another item. It is nil if that
 // record is gone, or the reader may not see it.
-func outputOf(b *state.Board, actor *boardpb.Actor, a insight.Attempt) *boardpb.AttemptLog {
+func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *boardpb.AttemptLog {
 	switch {
 	case a.Log.SharesKey == "":
 		return a.Log
@@ -29,7 +29,7 @@ func outputOf(b *state.Board, actor *boardpb.Actor, a insight.Attempt) *boardpb.
 	return b.AttemptLog(a.Log.SharesKey, a.Log.SharesGeneration)
 }
 
-func attemptRow(b *state.Board, actor *boardpb.Actor, a insight.Attempt) *wirepb.AttemptRow {
+func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *wirepb.AttemptRow {
 	own, log := a.Log, outputOf(b, actor, a)
 	row := &wirepb.AttemptRow{Key: own.Key, Generation: own.Generation, Attempt: own.Number, Worker: a.Grant.Owner, Process: own.Process,
 		BeganWallMs: own.BeganWallMs, EndedBy: a.Grant.EndedBy, Reason: a.Grant.Reason, Counts: a.Counts, SharesKey: own.SharesKey,
@@ -51,7 +51,7 @@ func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.
 		b.Loop(l.Loop).GetProcess() == nil && b.AttemptLog(l.Key, l.Generation) == nil {
 		return nil
 	}
-	return attemptRow(b, actor, insight.AttemptsOf(b, l)[0])
+	return attemptRow(b, actor, attemptreads.AttemptsOf(b, l)[0])
 }
 
 // lastLine looks only at the end of each piece, because a listing asks this of a thousand logs.
@@ -75,7 +75,7 @@ func oneLine(data []byte, most int) string {
 	return text
 }
 
-func processRows(processes []insight.Process) (rows []*wirepb.ProcessRow) {
+func processRows(processes []attemptreads.Process) (rows []*wirepb.ProcessRow) {
 	for _, p := range processes {
 		rows = append(rows, &wirepb.ProcessRow{Process: p.Place, Failures: p.Failures, BackingOff: p.BackingOff, ProbeInMs: p.ProbeInMs,
 			LastErrorKey: p.LastErrorKey, LastError: p.LastError})

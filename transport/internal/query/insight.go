@@ -7,6 +7,7 @@ import (
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -47,7 +48,7 @@ func readWorkers(b *state.Board, q *wirepb.WorkersQuery, answer *wirepb.ReadResp
 		return refused
 	}
 	out := &wirepb.WorkersAnswer{Total: found.Total, FromWallMs: found.FromMs, NowWallMs: found.NowMs}
-	processes := insight.ProcessesOf(b, q.Pattern)
+	processes := attemptreads.ProcessesOf(b, q.Pattern)
 	for _, w := range found.Rows {
 		row := &wirepb.WorkerRow{Name: w.Name, Held: w.Held, Waiting: w.Waiting, Done: w.Done, Failed: w.Failed,
 			PerSecond: w.PerSecond, LastSeenWallMs: w.LastSeenWallMs, Processes: processRows(processes[w.Name])}

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attemptreads"
 	"raftboard/internal/hint"
 	"raftboard/internal/logtail"
 	"raftboard/transport/internal/refusal"
@@ -21,15 +21,15 @@ const firstWordsMs, lastWordsMs = 3000, 15_000
 
 func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	_, _, l, _, refused := board.Get(b, q.GetKey())
-	all := insight.AttemptsOf(b, l)
+	all := attemptreads.AttemptsOf(b, l)
 	if !l.GetPosted() && len(all) == 0 {
 		return cmp.Or(refused, hint.Set(refusal.New(boardpb.Code_CODE_WRONG_MODE, q.Key+" is not an item, so it has no log", ""), hint.New("read it: {get $key}", q.Key)))
 	}
-	out := &wirepb.LogsAnswer{Status: l.Status(), Sums: insight.SumsOf(b, q.Key), LogsOff: !b.Settings().GetKeepLogs(), Generation: q.Generation}
+	out := &wirepb.LogsAnswer{Status: l.Status(), Sums: attemptreads.SumsOf(b, q.Key), LogsOff: !b.Settings().GetKeepLogs(), Generation: q.Generation}
 	for _, a := range all {
 		out.Attempts = append(out.Attempts, attemptRow(b, actor, a))
 	}
-	at := slices.IndexFunc(all, func(a insight.Attempt) bool {
+	at := slices.IndexFunc(all, func(a attemptreads.Attempt) bool {
 		return cmp.Or(q.Attempt, a.Log.Number) == a.Log.Number && cmp.Or(q.Generation, a.Log.Generation) == a.Log.Generation
 	})
 	if at >= 0 {
@@ -44,7 +44,7 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 	return nil
 }
 
-func mayPrint(a insight.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
+func mayPrint(a attemptreads.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
 	switch since, cause := now-a.Grant.EndedWallMs, a.Grant.EndedBy; {
 	case cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED:
 		return true

@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
+	"raftboard/internal/inbox"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -22,14 +23,14 @@ type news struct {
 	b          *state.Board
 	name, loop string
 	afterRev   uint64
-	inbox      *transcript.Reader
+	inbox      *inbox.Reader
 	wholeBoard bool // the caller's credential is not limited to some keys
 }
 
 func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
 	_, n.afterRev = b.ReadPositions(n.name)
-	n.inbox = transcript.InboxQuery{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy}.Reader(b)
+	n.inbox = inbox.NewReader(b, inbox.Query{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy})
 	if q.AfterRev != nil {
 		n.afterRev = *q.AfterRev
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -28,7 +28,7 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)
 	if q.Sums {
-		out.Sums = insight.SumsOf(b, q.Pattern)
+		out.Sums = attemptreads.SumsOf(b, q.Pattern)
 	}
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {

@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
+	"raftboard/internal/inbox"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
@@ -40,7 +41,7 @@ func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery,
 		return refused
 	}
 	rows, more := transcript.Inbox(b, q)
-	reader := q.Reader(b)
+	reader := inbox.NewReader(b, inbox.Query(q))
 	out := &wirepb.InboxAnswer{More: more, ReadThrough: reader.Position, Job: reader.Job, Held: reader.Held}
 	for _, row := range rows {
 		one := projected(row)

@@ -7,6 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
+	"raftboard/internal/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -16,7 +17,7 @@ const runningPerAnswer = 500
 func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.WhoAnswer {
 	agents, total := insight.Who(b, q.GetLimit(), time.Now().UnixMilli())
 	out := &wirepb.WhoAnswer{Total: total}
-	processes, room := insight.ProcessesOf(b, ""), runningPerAnswer
+	processes, room := attemptreads.ProcessesOf(b, ""), runningPerAnswer
 	for _, a := range agents {
 		var running []*wirepb.AttemptRow
 		for _, key := range a.Items[:min(len(a.Items), room)] {

@@ -1,4 +1,4 @@
-package insight
+package attemptreads
 
 import (
 	"cmp"
@@ -6,9 +6,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/attempts"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/attempts"
+	"raftboard/internal/leaseinfo"
 )
 
 const processesPerName = 100
@@ -29,11 +31,11 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 		name, host, worker string
 		pid                uint32
 	}
-	items, _ := selectItems(b, pattern)
+	items, _ := board.ItemPattern(b, cmp.Or(pattern, "**"))
 	byName, seen, crew := map[string][]Process{}, map[identity]bool{}, attempts.Crew{Board: b}
 	b.LatestLoops(func(l *boardpb.Loop) {
 		id := identity{l.Principal, l.Process.GetHost(), l.Process.GetWorkerId(), l.Process.GetPid()}
-		if l.Process == nil || l.State != boardpb.LoopState_LOOP_STATE_ACTIVE || seen[id] || id.worker != "" && !items.isServedBy(l) {
+		if l.Process == nil || l.State != boardpb.LoopState_LOOP_STATE_ACTIVE || seen[id] || id.worker != "" && !attempts.WorksOn(l, items) {
 			return
 		}
 		seen[id] = true
@@ -41,11 +43,11 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 		p := Process{Place: proto.CloneOf(l.Process), Failures: streak.GetFailures()}
 		p.Place.Slot = nil
 		p.BackingOff, p.ProbeInMs = crew.BackOff(l)
-		if keys := streak.GetKeys(); len(keys) > 0 && items.pattern.Match(keys[len(keys)-1]) {
+		if keys := streak.GetKeys(); len(keys) > 0 && items.Match(keys[len(keys)-1]) {
 			p.LastErrorKey = keys[len(keys)-1]
 			for _, attempt := range b.Lease(p.LastErrorKey).GetPrevious() {
 				if attempt.Loop == streak.Loop && attempt.EndedTMs == streak.TMs {
-					p.LastError = reasonOf(attempt)
+					p.LastError = leaseinfo.ReasonOf(attempt)
 				}
 			}
 		}
@@ -65,9 +67,4 @@ func (p Process) urgency() uint32 {
 		return p.Failures
 	}
 	return 0
-}
-
-func (s selection) isServedBy(worker *boardpb.Loop) bool {
-	p, _ := state.ParsePattern(worker.Process.Pattern) // checked when the loop was opened
-	return p.Overlaps(s.pattern)
 }

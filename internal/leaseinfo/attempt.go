@@ -7,6 +7,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// MaxMarkedAttempts is how many attempts one command marks messages for. A new value needs a new feature level.
+const MaxMarkedAttempts = 200
+
 // RefOfItem names an item in a way that a later one under its key does not match.
 func RefOfItem(l *boardpb.Lease) *boardpb.ItemRef {
 	return &boardpb.ItemRef{Key: strings.Clone(l.Key), PostedPos: l.PostedPos}
@@ -51,4 +54,17 @@ func WithReplacedInput(l *boardpb.Lease, reason string) string {
 		return reason + " (with the earlier input " + ref + ")"
 	}
 	return reason
+}
+
+// ReasonOf says why an attempt failed, even if its worker gave no reason.
+func ReasonOf(attempt *boardpb.Previous) string {
+	switch {
+	case strings.TrimSpace(attempt.Reason) != "":
+		return attempt.Reason
+	case attempt.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED:
+		return "the lease expired"
+	case attempt.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED, attempt.EndedBy == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
+		return "the worker gave up the last attempt"
+	}
+	return "the attempt failed without a reason"
 }

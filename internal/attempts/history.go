@@ -1,9 +1,9 @@
 package attempts
 
 import (
-	"raftboard/fsm/internal/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 )
 
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.

@@ -120,3 +120,8 @@ func (m member) risk(failed []*boardpb.AttemptLog) int {
 	}
 	return 0
 }
+
+// WorksOn tells whether a worker takes any item of a pattern.
+func WorksOn(worker *boardpb.Loop, items state.Pattern) bool {
+	return patternOf(worker.Process.Pattern).Overlaps(items)
+}

@@ -1,8 +1,10 @@
-package insight
+package attemptreads
 
 import (
+	"cmp"
 	"strings"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -17,21 +19,22 @@ type Run struct {
 
 // RunsOf returns a page of runs in the order of their keys. It looks once at each key that the page spans.
 func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, next string, r *boardpb.Result) {
-	items, r := selectItems(b, pattern)
-	if r != nil {
+	items, r := board.ItemPattern(b, cmp.Or(pattern, "**"))
+	if r != nil && pattern != "" {
 		return nil, "", r
 	}
 	rest := "**"
 	if segments := strings.SplitN(pattern, "/", 3); len(segments) == 3 {
 		rest = segments[2]
 	}
-	for name := items.runAfter(after); name != ""; name = items.runAfter(after) {
-		if len(runs) == bounded(limit, runsDefault, runsMax) {
+	for name := runAfter(b, items, after); name != ""; name = runAfter(b, items, after) {
+		if len(runs) == cmp.Or(int(min(limit, runsMax)), runsDefault) {
 			return runs, after, nil
 		}
 		run, why := state.ParsePattern(name + "/" + rest)
 		if why != "" {
-			return nil, "", badField("pattern", "for the run "+name+" it takes "+why+"; give a shorter one")
+			return nil, "", &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "pattern",
+				Message: "pattern: for the run " + name + " it takes " + why + "; give a shorter one"}
 		}
 		counts := b.CountStatuses(run.Prefix(), run.Match)
 		counts.Pattern = run.String()
@@ -41,11 +44,11 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 }
 
 // runAfter gives the two segments of the run that follows another. "" stands before the first and after the last.
-func (s selection) runAfter(name string) string {
+func runAfter(b *state.Board, items state.Pattern, name string) string {
 	if name != "" {
 		name += "/\xff"
 	}
-	key := s.b.FirstItem(s.prefix, name, func(key string) bool { return strings.Count(key, "/") >= 2 && s.pattern.Match(key) })
+	key := b.FirstItem(items.Prefix(), name, func(key string) bool { return strings.Count(key, "/") >= 2 && items.Match(key) })
 	if key == "" {
 		return ""
 	}

@@ -1,19 +1,32 @@
-package transcript
+package inbox
 
 import (
 	"cmp"
 	"slices"
 
-	"raftboard/fsm/internal/leaseinfo"
-	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/leaseinfo"
 	"raftboard/internal/planted"
 )
 
 // lateSessionMs is how long after a message to all a session may begin and still get it. Sessions make up new names,
 // and each would otherwise get every such message that was ever sent.
 const lateSessionMs = 60 * 60 * 1000
+
+// Query has the fields of transcript.InboxQuery, which explains them and converts to it.
+type Query struct {
+	Name      string
+	After     *uint64
+	ReadAhead *[]uint64
+	Limit     uint32
+	AnswersTo uint64
+	Questions bool
+	Loop      string
+	Job       *boardpb.AttemptRef
+	HeldBy    string
+	AfterHeld *uint64
+}
 
 // A Reader is an inbox as one session or job sees it. It joins the messages to several addresses.
 type Reader struct {
@@ -39,9 +52,9 @@ func (s source) has(p *boardpb.Posted) bool {
 	return !slices.Contains(s.ahead, p.Message.Sequence) && s.takes(p)
 }
 
-// Reader finds out whose inbox a query means. An attempt that the name has not made counts as none,
+// NewReader finds out whose inbox a query means. An attempt that the name has not made counts as none,
 // because a job's variables also reach its commands under other names and on other boards.
-func (q InboxQuery) Reader(b *state.Board) *Reader {
+func NewReader(b *state.Board, q Query) *Reader {
 	r := &Reader{b: b}
 	var held []*boardpb.Lease
 	job, loop := q.Job, b.Loop(q.HeldBy)
@@ -77,7 +90,7 @@ func heldItems(b *state.Board, loop *boardpb.Loop) (items []*boardpb.Lease) {
 	return items
 }
 
-func (r *Reader) begin(q InboxQuery, position uint64, ahead []uint64) {
+func (r *Reader) begin(q Query, position uint64, ahead []uint64) {
 	r.Position, r.After, r.Ahead = position, position, ahead
 	if q.After != nil {
 		r.After, r.Ahead = *q.After, *cmp.Or(q.ReadAhead, new([]uint64))
@@ -93,7 +106,7 @@ func notFrom(l *boardpb.Lease) func(*boardpb.Posted) bool {
 	}
 }
 
-func (r *Reader) addJob(q InboxQuery, l *boardpb.Lease, batch []*boardpb.Lease) {
+func (r *Reader) addJob(q Query, l *boardpb.Lease, batch []*boardpb.Lease) {
 	at := r.b.AttemptPosition(l)
 	r.begin(q, at.GetSequence(), at.GetPresentAbove())
 	recent, fromOthers := func(m *boardpb.Message) bool { return leaseinfo.SentSinceGrant(l, m) }, notFrom(l)
@@ -109,7 +122,7 @@ func (r *Reader) addJob(q InboxQuery, l *boardpb.Lease, batch []*boardpb.Lease) 
 	}
 }
 
-func (r *Reader) addSession(q InboxQuery, held []*boardpb.Lease) {
+func (r *Reader) addSession(q Query, held []*boardpb.Lease) {
 	b := r.b
 	position, _ := b.ReadPositions(q.Name)
 	r.begin(q, position, b.ReadAhead(q.Name))
@@ -126,7 +139,7 @@ func (r *Reader) addSession(q InboxQuery, held []*boardpb.Lease) {
 		if q.AfterHeld != nil {
 			s.after, s.ahead = *q.AfterHeld, nil
 		}
-		if len(r.Held) < limits.MaxMarkedAttempts && r.next(s, s.after) != nil { // the others come once these are read
+		if len(r.Held) < leaseinfo.MaxMarkedAttempts && r.next(s, s.after) != nil { // the others come once these are read
 			r.sources, r.Held = append(r.sources, s), append(r.Held, &boardpb.AttemptRef{Key: l.Key, Generation: l.Generation})
 		}
 	}
@@ -186,4 +199,13 @@ func (r *Reader) AnyAfterRev(rev uint64) bool {
 		})
 		return found
 	})
+}
+
+// IsForSession leaves out what a loop has sent, and the replies that another living loop of its name will read.
+func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
+	if loop == "" || p.Message.Loop == loop {
+		return loop == ""
+	}
+	parent := b.Message(p.Message.Parent).GetMessage()
+	return parent.GetAuthor().GetId() != name || parent.Loop == loop || b.Loop(parent.Loop).GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE
 }

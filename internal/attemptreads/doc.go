@@ -1,0 +1,3 @@
+// Package attemptreads answers the reads about attempts: an item's logs and counts, the processes that work, and the sums of a run.
+// Like fsm/insight, it derives everything from a published board, so it needs no feature level.
+package attemptreads
