@@ -33,6 +33,7 @@ type router struct {
 // health is what the router remembers of an endpoint; guarded by router.mu.
 type health struct {
 	failures int
+	failedAt time.Time
 	until    time.Time // not asked before, unless all are in the same position
 	cause    error     // last failure, for the error text
 	nodeID   string    // who answered there, until it could not be reached
@@ -96,6 +97,10 @@ func (r *router) pickUntilElection(want place) (ep *endpoint, healthy bool, elec
 	return ep, healthy, r.elected
 }
 
+// retryWhenAllFailed is how long a silent node is left alone while no other node helps either. Its usual wait is far
+// longer than that of a dead or leaderless node, which would otherwise get every try after the majority has come back.
+const retryWhenAllFailed = 2 * time.Second
+
 // choose is called with r.mu held.
 func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 	now := time.Now()
@@ -105,11 +110,12 @@ func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 		}
 		return l, true
 	}
+	allFailed := !slices.ContainsFunc(r.all, func(e *endpoint) bool { return e.health.failures == 0 })
 	for i := range r.all {
 		at := (r.home + i) % len(r.all)
 		switch e := r.all[at]; {
 		case e.outOfReach():
-		case !now.Before(e.health.until):
+		case !now.Before(e.health.until), allFailed && now.Sub(e.health.failedAt) >= retryWhenAllFailed:
 			r.home = at
 			return e, true
 		case ep == nil || e.health.until.Before(ep.health.until):
@@ -179,7 +185,8 @@ func (r *router) failed(ep *endpoint, kind failureKind, cause error, leader *wir
 	defer r.mu.Unlock()
 	r.settled = r.settled || r.leader != nil
 	h := &ep.health
-	h.until = time.Now().Add(backoff(h.failures, first, most))
+	h.failedAt = time.Now()
+	h.until = h.failedAt.Add(backoff(h.failures, first, most))
 	h.failures++
 	h.cause = cause
 	r.list.soon()

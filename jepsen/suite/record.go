@@ -7,6 +7,12 @@ import "raftboard/jepsen/report"
 func Record() []report.Found {
 	return []report.Found{
 		{
+			When: "2026-12-30", How: "work × members, netns, on overloaded cores", Seed: 1, Commit: "26c777b",
+			What:    "several calls timed out at every live node, and the client then asked only a dead one for 13 s",
+			Fixed:   "While no node helps, a client asks a silent one again after 2 s, so a dead node does not get all its tries.",
+			Command: "go test ./client -run TestAClientSoonReturnsToSilentNodes",
+		},
+		{
 			When: "2026-12-26", How: "locks × slow,one-way, sim", Seed: 3, Commit: "ee0e047",
 			What:    "a caller gave up as its wait was granted and locked the path again, and the client then released the path under it",
 			Fixed:   "A client that withdraws an abandoned request for a lock takes back only that grant, so a later lock of the same path stays.",
