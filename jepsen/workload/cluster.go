@@ -228,14 +228,12 @@ func Finals(ctx context.Context, e Env) error {
 			continue
 		}
 		reader := history.FinalReader(node)
-		ask := e.Cluster.Ask("reader", i)
-		for after := ""; ; {
-			resp, err := ask.Read(as(ctx, "reader"), &wirepb.ReadRequest{Board: e.Board,
-				Query: &wirepb.ReadRequest_Dump{Dump: &wirepb.DumpQuery{After: after, Limit: wholePage}}})
-			if err != nil {
-				return fmt.Errorf("reading the board through %s: %w", node, err)
-			}
-			if after == "" { // a board where all is deleted was read as well
+		pages, err := e.dumpAtOneRev(ctx, i)
+		if err != nil {
+			return fmt.Errorf("reading the board through %s: %w", node, err)
+		}
+		for n, resp := range pages {
+			if n == 0 { // a board where all is deleted was read as well
 				e.Log.Final(history.Final{Reader: reader, Node: resp.NodeId, Board: e.Board, Rev: resp.Rev})
 			}
 			for _, entry := range resp.GetDump().Entries {
@@ -244,10 +242,24 @@ func Finals(ctx context.Context, e Env) error {
 			for _, lease := range resp.GetDump().Leases {
 				e.Log.Final(history.Final{Reader: reader, Node: resp.NodeId, Board: e.Board, Rev: resp.Rev, Lease: lease})
 			}
-			if after = resp.GetDump().Next; after == "" {
-				break
-			}
 		}
 	}
 	return nil
+}
+
+// dumpAtOneRev starts again if the board moves between two pages, as when the loop of a crashed worker expires.
+// The checkers compare what the nodes show at one rev, and would miss the keys of the other pages.
+func (e Env) dumpAtOneRev(ctx context.Context, node int) (pages []*wirepb.ReadResponse, err error) {
+	ask := e.Cluster.Ask("reader", node)
+	for after := ""; len(pages) == 0 || after != ""; {
+		page, err := ask.Read(as(ctx, "reader"), &wirepb.ReadRequest{Board: e.Board,
+			Query: &wirepb.ReadRequest_Dump{Dump: &wirepb.DumpQuery{After: after, Limit: wholePage}}})
+		if err != nil {
+			return nil, err
+		}
+		if pages, after = append(pages, page), page.GetDump().Next; page.Rev != pages[0].Rev {
+			pages, after = nil, ""
+		}
+	}
+	return pages, nil
 }
