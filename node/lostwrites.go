@@ -18,6 +18,12 @@ import (
 	"raftboard/internal/planted"
 )
 
+// The check has two gaps:
+//   - The node's log begins with its newest committed entry, and the other history used the same term twice. It compares only the
+//     index and the term of that entry, which agree.
+//   - The leader sends a snapshot, after 100 or more leader changes. The node may be unable to compare the two histories, and
+//     then takes the snapshot.
+
 // Raft promises that every later leader holds every committed entry, as long as no voter forgets what it stored.
 // A voter that starts from an old copy of its data has forgotten, and can elect a leader that lacks acknowledged
 // writes. The library would then overwrite them on the nodes that still have them. So each request of a leader is
