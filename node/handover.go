@@ -13,9 +13,7 @@ import (
 	"raftboard/internal/planted"
 )
 
-// A leader that hands over waits up to 2 s for a voter that has caught up, and prefers one that is ready; if it is short of
-// space, it takes no other. Writes pause only for the election, and clients retry them. If that voter fails to take over, the
-// leader tries the next, unless the caller named one with --to, and gives up after 5 s.
+// A leader waits up to 2 s for a voter that has caught up. If it is short of space, it takes only one that is ready.
 
 // Raft refuses every write during a transfer, and left to itself it picks the voter with the longest
 // log, dead or alive. So the leader first finds a successor that answers, while writes go on.

@@ -6,12 +6,11 @@ import (
 )
 
 // The follower with the longest log starts an election once a majority of the voters has lost the leader. By default that is:
-//   - The leader's process ended, so its address refuses connections. At once.
-//   - The leader is silent: it is frozen, its host is lost, or the network is split. After 500 ms of silence, plus three round
-//     trips to the farthest voter.
-//   - A leader has paused lately and then gone on, as on an overloaded machine. After three times the longest such pause, up to
-//     1.5 s. The followers halve that pause every ten minutes.
-//   - The followers did not agree in time. After 2 to 6 s of silence. An election without a winner is repeated after 2 to 4 s.
+//   - at once, if the leader's address refuses connections;
+//   - after 500 ms of silence, plus three round trips to the farthest voter;
+//   - after three times a leader's longest recent pause, up to 1.5 s. The followers halve that pause every ten minutes.
+//
+// If they do not agree in time, raft starts one after 2 to 6 s. It repeats an election without a winner after 2 to 4 s.
 
 // Timing holds the timeouts that an operator gave. They should be equal on all nodes of a cluster (RAFT P34).
 // The node chooses those that are zero.

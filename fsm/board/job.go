@@ -12,6 +12,15 @@ import (
 	"raftboard/fsm/state"
 )
 
+// These commands run as jobs:
+//   - board import, snapshot restore, if the records exceed 128 KiB.
+//   - board fork, if the source exceeds 128 KiB.
+//   - board compact, if more than 512 versions or 16,384 events go.
+//   - board settings, if the board exceeds 128 KiB, and namespaces come, go, change their order or mode, or turn retention on or
+//     off.
+//
+// If a board that was paused for its settings has active loops or held leases, all boards then get 3 s of grace for renewals.
+
 // runAsJob makes a command the job, unless it is that already or another one is running.
 func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 	if j := s.Job(); j == nil {

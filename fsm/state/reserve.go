@@ -2,6 +2,10 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
+// What the cluster never refuses does not use up the reserve: the last states of leases, items that were sent back, deletes,
+// loops, remembered answers, and the newest events. At the budget, a feed keeps its length, the history of files its size, and a
+// lease that changes keeps two earlier states.
+
 // A cluster at its budget still takes claims, failures, loops and deletes, and these can carry it beyond any ceiling.
 // From feature level 4 on they are exempt from the reserve. Otherwise failed attempts would leave no room for results,
 // and a cluster could hold what no equal cluster restores. That allows no larger state than before, because the
