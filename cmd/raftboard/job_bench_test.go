@@ -32,7 +32,7 @@ func BenchmarkWritesBesideALargeBoard(b *testing.B) {
 		return c
 	}
 	ctx, op, small := context.Background(), dial("op"), dial("writer").Board("default")
-	check(op.CreateBoard(ctx, "large", nil))
+	check(op.CreateBoard(ctx, "large", &boardpb.BoardSettings{MaxBoardBytes: 64 << 20}))
 	value := []byte(`"` + strings.Repeat("x", 500) + `"`)
 	for n := 0; ; n++ { // until the board is full
 		var ops []*boardpb.TxnOp
