@@ -129,7 +129,7 @@ func mayImport() map[string][]string {
 		"transport/internal/member":      serverParts(),
 		"transport/internal/wire":        serverParts(),
 		"transport/internal/rank":        {},
-		"transport/internal/query":       serverParts("rank"),
+		"transport/internal/query":       append(serverParts("rank"), "internal/attemptreads", "internal/inbox"),
 		"transport/internal/auth":        serverParts("member"),
 		"transport/internal/monitor":     serverParts("member", "wire", "query", "backups", "attachments"),
 		"transport/internal/blob":        serverParts(),
@@ -142,9 +142,9 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"internal/attemptreads":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"internal/inbox":               {"fsm/pb", "fsm/state"},
-		"internal/attempts":            {"fsm/pb", "fsm/state", "internal/logtail"},
+		"internal/attemptreads":        {"fsm/pb", "fsm/state", "fsm/board", "internal/attempts", "internal/leaseinfo"},
+		"internal/inbox":               {"fsm/pb", "fsm/state", "internal/leaseinfo"},
+		"internal/attempts":            {"fsm/pb", "fsm/state", "internal/logtail", "internal/leaseinfo"},
 		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
 		"internal/attachname":          {},
 		"internal/triggerinput":        {},
@@ -174,6 +174,11 @@ func serverParts(names ...string) []string {
 	return allowed
 }
 
+// ofStateMachine includes the parts that stand in internal/ only so that the server can call them too.
+func ofStateMachine(dir string) bool {
+	return within(dir, "fsm", "internal/attempts", "internal/attemptreads", "internal/inbox", "internal/leaseinfo")
+}
+
 func TestImportsGoOneWay(t *testing.T) {
 	rules := mayImport()
 	for _, s := range sources(t) {
@@ -197,13 +202,14 @@ func TestImportsGoOneWay(t *testing.T) {
 			if inner == plants && !within(s.dir, "cmd", "deploy") || inner == hints {
 				continue
 			}
-			if within(inner, "internal") && !within(s.dir, "fsm", "node") {
+			if within(inner, "internal") && !within(s.dir, "node") && !ofStateMachine(s.dir) && !ofStateMachine(inner) {
 				continue // fsm and node must not reach the clock or gRPC through shared code
 			}
 			if parent, _, private := strings.Cut(inner, "/internal/"); private && within(s.dir, parent) && !within(s.dir, "transport/internal") {
 				continue
 			}
-			if ours && !within(inner, append(rules[room], room)...) {
+			sharedCodeReachesState := room == "internal" && within(inner, "internal") && ofStateMachine(inner)
+			if sharedCodeReachesState || ours && !within(inner, append(rules[room], room)...) {
 				t.Errorf("%s imports %s: %s may import %v", s.path, path, room, rules[room])
 			}
 		}
@@ -214,8 +220,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fence", "internal/logtail", "internal/attachname", "internal/triggerinput",
-			"internal/attempts", "internal/attemptreads", "internal/inbox", "internal/leaseinfo", hints) {
+		if s.test || !ofStateMachine(s.dir) && !within(s.dir, "internal/fence", "internal/logtail", "internal/attachname", "internal/triggerinput", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

@@ -95,7 +95,7 @@ func (r *router) healthyBesides(ep *endpoint) []*endpoint {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	return slices.DeleteFunc(slices.Clone(r.all), func(e *endpoint) bool { return e == ep || now.Before(e.health.until) })
+	return slices.DeleteFunc(slices.Clone(r.all), func(e *endpoint) bool { return e == ep || !r.mayAsk(e, now) })
 }
 
 func (r *router) anyConnected() bool {

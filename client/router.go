@@ -101,6 +101,15 @@ func (r *router) pickUntilElection(want place) (ep *endpoint, healthy bool, elec
 // longer than that of a dead or leaderless node, which would otherwise get every try after the majority has come back.
 const retryWhenAllFailed = 2 * time.Second
 
+// mayAsk tells whether an endpoint has been left alone for long enough. Called with r.mu held.
+func (r *router) mayAsk(ep *endpoint, now time.Time) bool {
+	if !now.Before(ep.health.until) {
+		return true
+	}
+	allFailed := !slices.ContainsFunc(r.all, func(e *endpoint) bool { return e.health.failures == 0 })
+	return allFailed && now.Sub(ep.health.failedAt) >= retryWhenAllFailed
+}
+
 // choose is called with r.mu held.
 func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 	now := time.Now()
@@ -110,12 +119,11 @@ func (r *router) choose(want place) (ep *endpoint, healthy bool) {
 		}
 		return l, true
 	}
-	allFailed := !slices.ContainsFunc(r.all, func(e *endpoint) bool { return e.health.failures == 0 })
 	for i := range r.all {
 		at := (r.home + i) % len(r.all)
 		switch e := r.all[at]; {
 		case e.outOfReach():
-		case !now.Before(e.health.until), allFailed && now.Sub(e.health.failedAt) >= retryWhenAllFailed:
+		case r.mayAsk(e, now):
 			r.home = at
 			return e, true
 		case ep == nil || e.health.until.Before(ep.health.until):

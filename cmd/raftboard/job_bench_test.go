@@ -32,7 +32,8 @@ func BenchmarkWritesBesideALargeBoard(b *testing.B) {
 		return c
 	}
 	ctx, op, small := context.Background(), dial("op"), dial("writer").Board("default")
-	check(op.CreateBoard(ctx, "large", &boardpb.BoardSettings{MaxBoardBytes: 64 << 20}))
+	check(op.CreateBoard(ctx, "large", &boardpb.BoardSettings{MaxBoardBytes: 64 << 20,
+		Namespaces: []*boardpb.Namespace{{Pattern: "facts/*", Mode: boardpb.Mode_MODE_APPEND}}}))
 	value := []byte(`"` + strings.Repeat("x", 500) + `"`)
 	for n := 0; ; n++ { // until the board is full
 		var ops []*boardpb.TxnOp
