@@ -5,19 +5,18 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// These entries are not split into steps, so their work grows with their data:
-//   - deleting an append key; a node's first unique append to a key: the items of that key
-//   - the first claim with a new pattern: the items under the pattern's prefix
-//   - a pattern's first queue rule, or lifting its last: the items under its prefix, and the ready items of the namespaces that
-//     it meets
-//   - retrying an item that comes after a pattern; also, for each such pattern, loading a snapshot: the keys under its prefix
-//   - queue open and queue finish: the entries of after on the board
-//   - a transaction that claims or deletes an item: all the items that its operations block or unblock
-//   - a step of cancel --dependents or retry in a long chain: a walk along the chain, and a sixteenth of its items
-//   - a dry run of cancel --dependents that meets a dependent: the whole selection and its dependents
-//   - the check for a cycle: the items that wait for those that change, once for a whole post
-//   - a batch that completes items with many needs: one move in an index for each of those needs
-//   - the last step of an import: one record for each part of 256 KiB
+// Some commands are not split into steps, so the work of their log entry grows with their data:
+//   - Deleting an append key reads all its items, and so does a node's first unique append to it.
+//   - The first claim with a new pattern visits the items under the pattern's prefix.
+//   - So does making a pattern's first queue rule or lifting its last, which also sorts the ready items of its namespaces again.
+//   - Retrying an item that comes after a pattern visits the keys under its prefix. Loading a snapshot does so for each such pattern.
+//   - queue open and queue finish visit every after on the board.
+//   - A transaction that claims or deletes an item also changes all the items that its operations block or unblock.
+//   - In a long chain, a step of cancel --dependents or retry walks along the chain, and changes a sixteenth of its items.
+//   - A dry run of cancel --dependents that meets a dependent visits the whole selection and its dependents.
+//   - The check for a cycle visits the items that wait for those that change, once for a whole post.
+//   - A batch that completes items moves one index entry for each of their needs.
+//   - The last step of an import handles one record for each part of 256 KiB.
 
 // advanceJob gives the running job one step. The leader says when a board is prepared, so nodes need
 // not agree on how they count work. A compaction prepares nothing: each run of it drops some more.

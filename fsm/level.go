@@ -10,12 +10,11 @@ import (
 )
 
 // docs/upgrade.md lists what a held level can cost in data or work. These differences cost only time or detail:
-//   - Up to level 3: All boards wait while one completion unblocks many items.
-//   - Up to level 2: After a leader's clock was ahead, timestamps stand still until the clocks have caught up.
-//   - Up to level 2: Removed items are not counted. After the rise, results says so with removed_incomplete.
-//   - Up to level 1: One claim examines 1,024 items, though the Go client and the commands search on. A grant to a waiter that
-//     has gone lasts the whole lease.
-//   - Up to level 1: All boards wait while one is imported, forked or compacted.
+//   - Up to level 3, all boards wait while one completion unblocks many items.
+//   - Up to level 2, timestamps stand still after a leader's clock was ahead, until the clocks have caught up. Removed items
+//     are not counted, and after the rise results says so with removed_incomplete.
+//   - At level 1, one claim examines 1,024 items, though the Go client and the commands search on. A grant to a waiter that
+//     has gone lasts the whole lease. All boards wait while one is imported, forked or compacted.
 
 // RequiredLevel is the feature level that a command needs. The leader does not propose it below that
 // level, because an older node would stop at a new operation and ignore a new field.

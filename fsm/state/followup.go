@@ -11,16 +11,15 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// While a change of many items lasts, the callers on its board see this:
-//   - renewals, completions, failures, plain posts, and writes outside the queue: They go on, as everything on other boards does.
-//   - claims of items, steering, queue open and finish, purges, deletions of items and results, posts with --needs or --after;
-//     forking, closing and changing settings: They wait. A call whose time is up first answers unavailable, and has done nothing.
-//   - claims that already wait: They keep their places, and are served when the change has ended. During steering, so are
-//     requests for locks.
-//   - a claim that follows a completion in one command or batch: It gets nothing, in a batch with the field answer_full, and the
-//     worker claims again.
-//   - reads of the queue: They wait for up to a second, and then show how far the change has got.
-//   - keep_done: It removes nothing.
+// While a change of many items lasts, other boards are not affected. On its own board:
+//   - Renewals, completions, failures, plain posts and writes outside the queue go on.
+//   - Claims of items, steering, queue open and finish, purges, deletions of items and results, and posts with --needs or --after
+//     wait. So do forking, closing and changing settings. A call whose time is up first answers unavailable, and has done nothing.
+//   - Claims that already wait keep their places, and are served when the change has ended. During steering, so are requests for locks.
+//   - A claim that follows a completion in one command or batch gets nothing, and the worker claims again. A batch says so
+//     with the field answer_full.
+//   - Reads of the queue wait for up to a second, and then show how far the change has got.
+//   - keep_done removes nothing.
 
 // One change can affect more items than a log entry may touch. Its commit then stores a follow-up, which says
 // what is left to do, and later commits do that. Until the last one is done the board is unsettled: the statuses

@@ -8,15 +8,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// docs/upgrade.md lists the losses of a converted backup that need an operator. These smaller ones show after a restore too:
-//   - What the steps of a batch were answered (level 1, 2): A retry of that batch is refused as expired_request, and runs
-//     nothing.
-//   - That an item is cancelled (level 1, 2): It is parked, with its reason.
-//   - The note of a retry; who posted an item whose value another edited (level 1, 2): The next claim lacks the note, and the
-//     editor counts as the poster.
-//   - The counts of removed items (level 1, 2): results does not report the items removed before the backup.
-//   - An item's posted version and place (level 1): The input is the first version since the key was last deleted. Ready items
-//     keep their order.
+// docs/upgrade.md lists the losses of a converted backup that need an operator. A backup for level 1 or 2 has these smaller ones too:
+//   - It lacks the answers to the steps of a batch, so a retry of that batch is refused as expired_request, and runs nothing.
+//   - A cancelled item becomes a parked one, with its reason.
+//   - The next claim lacks the note of a retry, and whoever edited an item's value counts as its poster.
+//   - results does not report the items that were removed before the backup.
+//
+// A backup for level 1 also lacks an item's posted version and place. The input is then the first version since the key
+// was last deleted, and ready items keep their order.
 
 // Backup is the records of a board, or of all boards, with the digest that they add up to.
 // A Board and a View are backups at the cluster's own feature level.
