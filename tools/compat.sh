@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Checks this tree against each release in tools/common.sh, which it builds from git history (docs/testing.md).
-#   tools/compat.sh                 everything
+#   tools/compat.sh                 every check
 #   tools/compat.sh api             only the Go API and the protocol
 #   tools/compat.sh logs [FLAGS]    only the replay of logs; FLAGS go to go test
 #   tools/compat.sh test [FLAGS]    only data, backups, the upgrade, the command line and the Go client; FLAGS go to go test
 #   tools/compat.sh faces [FLAGS]   only HTTP, MCP and the names of the Python package; FLAGS go to go test
 #   tools/compat.sh python [FLAGS]  only the released Python client's own tests; FLAGS go to pytest
+#   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, $ROUNDS times; FLAGS go to bench
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
 # RELEASE=0.2.0 leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
 set -euo pipefail
@@ -127,8 +128,38 @@ check_python() {
     -k 'not test_it_installs' "$@")
 }
 
-if [[ ! ${1:-all} =~ ^(all|api|logs|test|faces|python|binary)$ || " ${release_numbers[*]} " != *" ${RELEASE:-${release_numbers[0]}} "* ]]; then
-  echo "usage: [RELEASE=NUMBER] tools/compat.sh [api | binary | logs|test|faces|python [FLAGS]]; the releases are ${release_numbers[*]}" >&2
+# Each version runs its own client and nodes, and every other round begins with the new one. With TOGETHER=1 both run at once,
+# so that they meet the same noise.
+compare_speed() {
+  hash jq || { echo "install jq, which computes the ratios" >&2; exit 1; }
+  build_both
+  local round first sides=(OLD NEW)
+  for round in $(seq "${ROUNDS:-5}"); do
+    bench "${sides[0]}" "$round" "$@" &
+    first=$!
+    [ -n "${TOGETHER:-}" ] || wait "$first"
+    bench "${sides[1]}" "$round" "$@"
+    wait "$first"
+    sides=("${sides[1]}" "${sides[0]}")
+  done
+  jq --slurp --raw-output '
+    def ratios(figure): group_by(.round) | map(INDEX(.side) | (.NEW | figure) / (.OLD | figure)) | sort;
+    def median: (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2;
+    def spread: [median, first, last] | map(. * 100 | round / 100) | "\(.[0]) (\(.[1])–\(.[2]))";
+    "| work | callers | rate | CPU time of an operation |", "|---|---|---|---|",
+    (group_by(.workload, .callers)[] | "| \(.[0].workload) | \(.[0].callers) | \(ratios(.ops_per_s) | spread) | "
+      + "\(ratios(.node_cpu_us_per_op + .client_cpu_us_per_op) | spread) |")' "$scratch"/bench-*
+}
+
+# bench OLD|NEW ROUND FLAGS...
+bench() {
+  local program=COMPAT_$1_BINARY
+  env -u RAFTBOARD_ENDPOINTS "${!program}" bench --warmup 1s --duration 2s "${@:3}" -o jsonl |
+    jq --arg side "$1" --arg round "$2" '. + {$side, $round}' >"$scratch/bench-$1-$2"
+}
+
+if [[ ! ${1:-all} =~ ^(all|api|logs|test|faces|python|speed|binary)$ || " ${release_numbers[*]} " != *" ${RELEASE:-${release_numbers[0]}} "* ]]; then
+  echo "usage: [RELEASE=NUMBER] tools/compat.sh [api | binary | logs|test|faces|python|speed [FLAGS]]; the releases are ${release_numbers[*]}" >&2
   exit 2
 fi
 for index in "${!releases[@]}"; do
@@ -144,6 +175,7 @@ for index in "${!releases[@]}"; do
     test) check_behaviour "${@:2}" ;;
     faces) check_faces "${@:2}" ;;
     python) check_python "${@:2}" ;;
+    speed) compare_speed "${@:2}" ;;
     binary) once "$binary" build; echo "$binary" ;;
     all) check_api; check_logs; check_behaviour; check_faces; check_python ;;
   esac
