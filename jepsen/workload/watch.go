@@ -91,11 +91,26 @@ func (w *Watcher) run(ctx context.Context, watch *client.Watch) {
 			w.tell(ending(history.Told{Ended: err.Error()}, err))
 			return
 		}
-		for watch, err = w.open(ctx); err != nil; watch, err = w.open(ctx) {
-			w.tell(ending(history.Told{Cut: err.Error()}, err))
-			if !rest(ctx, 200*time.Millisecond) {
-				return
-			}
+		if watch = w.reopen(ctx); watch == nil {
+			return
+		}
+	}
+}
+
+// reopen tries until a node opens the watch, and returns nil if ctx ends first.
+func (w *Watcher) reopen(ctx context.Context) *client.Watch {
+	for {
+		watch, err := w.open(ctx)
+		if err == nil {
+			return watch
+		}
+		w.tell(ending(history.Told{Cut: err.Error()}, err))
+		// Another compaction may have come since a node named the oldest rev, or that node may have lagged.
+		if refused := clientRefusal(err); refused.GetCode() == boardpb.Code_CODE_COMPACTED {
+			w.opts.FromRev = refused.OldestRev
+		}
+		if !rest(ctx, 200*time.Millisecond) {
+			return nil
 		}
 	}
 }
