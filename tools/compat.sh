@@ -6,7 +6,7 @@
 #   tools/compat.sh test [FLAGS]    only data, backups, the upgrade, the command line and the Go client; FLAGS go to go test
 #   tools/compat.sh faces [FLAGS]   only HTTP, MCP and the names of the Python package; FLAGS go to go test
 #   tools/compat.sh python [FLAGS]  only the released Python client's own tests; FLAGS go to pytest
-#   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, $ROUNDS times; FLAGS go to bench
+#   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, or at once with TOGETHER=1, $ROUNDS times; FLAGS go to bench
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
 # RELEASE=0.2.0 leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
 set -euo pipefail
@@ -138,7 +138,7 @@ compare_speed() {
     bench "${sides[0]}" "$round" "$@" &
     first=$!
     [ -n "${TOGETHER:-}" ] || wait "$first"
-    bench "${sides[1]}" "$round" "$@"
+    bench "${sides[1]}" "$round" "$@" || { wait; exit 1; }
     wait "$first"
     sides=("${sides[1]}" "${sides[0]}")
   done

@@ -11,7 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// While a change of many items lasts, other boards are not affected. On its own board:
+// While a change of many items lasts, other boards go on between its entries. On its own board:
 //   - Renewals, completions, failures, plain posts and writes outside the queue go on.
 //   - Claims of items, steering, queue open and finish, purges, deletions of items and results, and posts with --needs or --after
 //     wait. So do forking, closing and changing settings. A call whose time is up first answers unavailable, and has done nothing.
