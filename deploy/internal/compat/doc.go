@@ -3,4 +3,9 @@
 //
 // The tests need git history, so they are behind the build tag compat. For each release, tools/compat.sh unpacks
 // its tree, applies testdata/overlay and testdata/edits to it, builds both binaries and runs the tests.
+//
+// If you correct a result that a released test asserts, add an edit with its reason under testdata/edits/COMMIT, for the
+// newest release that asserts it. scripts.sed edits the command-line scripts of that release and earlier ones, go.sed
+// their tests in cmd/raftboard, and python.sed their Python tests. recorder.sed connects the state machine's tests to
+// the recorder, in that release and later ones.
 package compat

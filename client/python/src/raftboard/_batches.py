@@ -112,10 +112,13 @@ class BatchCalls(QueueCalls):
     ) -> WorkSummary:
         """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
 
-        The worker does not wait for a batch to fill. An exception in place of a result concerns that item
-        alone, as in `finish_batch`. One that the function raises concerns them all. From its second attempt
-        on an item runs alone, so one that always makes the function raise gets no others parked. That needs
-        a limit of at least two attempts.
+        The worker does not wait for a batch to fill, and a batch also ends once its inputs exceed 1 MiB.
+
+        An exception in place of a result concerns that item alone, as in `finish_batch`. One that the function
+        raises concerns them all. From its second attempt on an item runs alone, so one that always makes the
+        function raise gets no others parked. That needs a limit of at least two attempts. So raise RetryAfter
+        when the model is down, which keeps the items in batches. A raised Permanent parks only an item that
+        ran alone, so return it in place of that item's result.
 
         The job is stopped after `time_limit` seconds, or once all its items are cancelled.
         """

@@ -170,6 +170,7 @@ class QueueCalls(Client):
 
         The default is the lease of the `raftboard work` or `run` that started this process. That
         command renews it and ends it by your exit status, so leaving the block does not release it.
+        You can still end it yourself, or raise RetryAfter inside the block.
         """
         inherited = setting(None, "LEASE")
         claim: Claim
@@ -221,9 +222,21 @@ class QueueCalls(Client):
         a second, the worker leaves its thread behind. Only with a concurrency of 1 and no time limit
         does a blocking job run in the caller's thread, and the worker then waits for it. With `interrupt`, which
         only Board has, a job runs in its own thread and gets Interrupted as soon as its current call returns.
+        That needs CPython, and like Ctrl-C it may leave shared data half changed. A cancelled async job
+        keeps its slot until it returns.
 
         A worker that fails several items in a row backs off if another does better, or with `back_off_alone`.
-        On SIGTERM it gives its items back before the process ends, unless the program has its own handler.
+
+        If the function calls `sys.exit(2)`, or awaits a task that was cancelled, the attempt fails and the worker
+        goes on. After `sys.exit(0)` or another BaseException, the attempt fails and `work` raises that exception.
+
+        On Ctrl-C, or if a signal handler calls `sys.exit`, the worker interrupts one job and gives its item back.
+        It names its other items and finishes them. A second Ctrl-C gives those back too, without using attempts.
+        AsyncBoard gives all items back when it is cancelled.
+
+        On SIGTERM, unless the program has its own handler, the worker gives its items back without using
+        attempts. The signal then ends the process, within 6 s. This needs a worker in the main thread,
+        and waits for native code that runs there.
         """
 
         async def checked(lease: AsyncLease) -> Any:

@@ -43,6 +43,13 @@ class RaftboardStore(BaseStore):
 
     The last write wins. With `strict`, a put or delete instead raises LostUpdate if the item has
     changed since this store object last read or wrote it.
+
+    `search(query=...)` ranks whole items by their words, so it ignores `index`. Items that match no word
+    come last. `search` reads every item below its prefix, and `list_namespaces` the whole store.
+    A batch is not atomic, and `ttl` is not supported.
+
+    Unlike InMemoryStore, this store keeps `created_at` across updates, sorts unranked results by namespace
+    and then age, lists no empty namespaces, and skips items that a numeric filter cannot compare.
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str = "store", strict: bool = False) -> None:
