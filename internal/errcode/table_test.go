@@ -150,8 +150,8 @@ func TestThePageShowsTheTable(t *testing.T) {
 	text := old
 	for first, table := range map[string]string{
 		"outcome": markdown("| outcome | meaning | exit | HTTP | Go |", byWord(outcomeRows), func(r Row) string { return cmp.Or(r.Go, "none") }),
-		"code": markdown("| code | meaning | exit | HTTP | gRPC | Go | Python |", byWord(codeRows), func(r Row) string {
-			return fmt.Sprintf("%s | %s | %s", r.GRPC, r.Go, r.Python)
+		"code": markdown("| code | meaning | exit | HTTP | gRPC | Python |", byWord(codeRows), func(r Row) string {
+			return fmt.Sprintf("%s | %s", r.GRPC, r.Python)
 		}),
 	} {
 		place := regexp.MustCompile(`(?m)^\| ` + first + ` \|.*\n(\|.*\n)*`)

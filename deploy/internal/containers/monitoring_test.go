@@ -31,7 +31,7 @@ func TestEveryAlertHasAPassingCaseAndARunbook(t *testing.T) {
 	for _, a := range alerts(t) {
 		wantText(t, readFile(t, cases), "- alertname: "+a.Alert+"\n")
 		// TestLinksBetweenPagesResolve follows the links of this page.
-		_, row, _ := strings.Cut(readFile(t, "../../../docs/monitoring.md"), "| `"+a.Alert+"` |")
+		_, row, _ := strings.Cut(readFile(t, "../../../docs/monitoring.md"), " `"+a.Alert+"`")
 		row, _, _ = strings.Cut(row, "\n")
 		wantText(t, row, "]("+strings.TrimPrefix(a.Annotations["runbook_url"], "docs/")+")")
 	}
