@@ -122,7 +122,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[string]string{
 		"README.md":               `Everybody has every role`,
-		"docs/getting-started.md": ` complete +claims/usage.*\n5 items: 5 done\n.*reopen claims/intro`,
+		"docs/getting-started.md": ` complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
 		"docs/keys.md":            `set draft +version 4 .*posted claims/intro.*created board apollo`,
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
 		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
