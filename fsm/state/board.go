@@ -70,7 +70,7 @@ type board struct {
 	workers     links // their active loops
 
 	endedLoops    btree.Set[string] // check time, loop: the order in which they give way
-	queues        []readyQueue      // by namespace
+	queues        []*readyQueue     // by namespace; see queueOf
 	patterns      patternQueues
 	statuses      statusIndex
 	rules         patternMap[*ruleIndex]

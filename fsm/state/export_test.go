@@ -29,8 +29,10 @@ func (s *State) Derived() []string {
 				}
 				return true
 			}
-			section("", &b.queues[i].plain)
-			b.queues[i].steered.Scan(section)
+			if queue := b.queues[i]; queue != nil {
+				section("", &queue.plain)
+				queue.steered.Scan(section)
+			}
 			put("counts %v", b.counts[i])
 		}
 		ruleTable.on(b).scan(func(pattern string, r *Record[*boardpb.QueueRule]) bool {

@@ -87,7 +87,7 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 	for _, r := range in.rules {
 		r.counts.add(l, sign)
 	}
-	b.queues[space.Number].follow(in, l, sign)
+	b.queueOf(space).follow(in, l, sign)
 	b.patterns.follow(in, l, sign, b)
 	b.countForFollowers(l, sign)
 	switch {

@@ -17,6 +17,14 @@ type readyQueue struct {
 	steered btree.Map[string, *section] // by name
 }
 
+// queueOf makes a namespace's queue when it is first needed, because most namespaces never have an item.
+func (b *board) queueOf(space *Space) *readyQueue {
+	if b.queues[space.Number] == nil {
+		b.queues[space.Number] = new(readyQueue)
+	}
+	return b.queues[space.Number]
+}
+
 // sectionName is the assignee and the patterns of the rules, with a NUL before each pattern. It is "" for plain items.
 type sectionName struct {
 	text  string
@@ -199,7 +207,7 @@ func (s *section) matching(p Pattern) (items []queued) {
 // NextQueued is the first ready item of a namespace behind a position; 0 is none. It serves feature level 1,
 // which has neither assignees nor rules. What this Txn staged does not show.
 func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
-	item := x.b.queues[s.Number].plain.first(after, nil)
+	item := x.b.queueOf(s).plain.first(after, nil)
 	return item.pos, item.key
 }
 
@@ -220,7 +228,7 @@ func (x *Txn) queuesOf(p Pattern, spaces []*Space, each func(*readyQueue)) {
 		return
 	}
 	for _, space := range spaces {
-		each(&x.b.queues[space.Number])
+		each(x.b.queueOf(space))
 	}
 }
 

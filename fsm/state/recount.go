@@ -13,7 +13,7 @@ func (b *board) recount() {
 	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space = "", nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
-	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
+	b.queues, b.patterns, b.neededBy = make([]*readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
 	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
 	b.onceNeededBy, b.doneFollowers = links{}, links{}
 	b.indexRules()

@@ -140,7 +140,7 @@ func (x *Txn) commitRules(at uint64) {
 			b.countForRule(b.addRule(ch.key))
 		}
 		for _, space := range b.schema.Meets(p) {
-			b.queues[space.Number].regroup(b, p)
+			b.queueOf(space).regroup(b, p)
 		}
 		for _, q := range b.patterns.all {
 			if q.pattern.Overlaps(p) {
