@@ -62,7 +62,7 @@ type exportEnd struct {
 var ErrExportDamaged = errors.New("the export is cut off or was changed")
 
 // Export writes all that the board holds, as it was at one revision, to w: history, leases,
-// loops and events too. It takes the role operator, and holds every write that was acknowledged
+// loops and events too. It takes the role operator or backup, and holds every write that was acknowledged
 // before the call. No more than a page is in memory. Until the first line is written other nodes
 // are tried; a stream that breaks later is an error: begin anew with an empty w.
 func (b *Board) Export(ctx context.Context, w io.Writer) (Exported, error) {

@@ -177,7 +177,7 @@ func (l *Loop) UnlockPhase(ctx context.Context, phase string, generation uint64)
 }
 
 // Phase reads one phase. Before it is completed only its owner, the holder of its lock, an
-// orchestrator and a supervisor see its data; to others the answer says NotReady, at the
+// orchestrator, a supervisor and the role backup see its data; to others the answer says NotReady, at the
 // latest after wait, which is at most a minute. With AtRev nothing is waited for, and who sees the
 // data of then is decided by what the phase is today.
 func (b *Board) Phase(ctx context.Context, id string, wait time.Duration, opts ReadOptions) (*wirepb.PhaseAnswer, Read, error) {

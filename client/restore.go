@@ -31,7 +31,7 @@ func (c *Client) RestoreBoard(name string) *Restorer {
 
 // Record brings one record; the head of the board is the first. At most 256 KiB and a record
 // are in memory. ErrWrongState says that the cluster no longer has what was brought before, and
-// ErrTooLarge that it is more than 2 GiB.
+// ErrTooLarge, below feature level 3, that it is more than 2 GiB.
 func (r *Restorer) Record(ctx context.Context, record *boardpb.SnapshotRecord) error {
 	if _, err := protodelim.MarshalTo(&r.buf, record); err != nil {
 		return err

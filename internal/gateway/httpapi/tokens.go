@@ -13,7 +13,7 @@ func tokenRoutes() group {
 	return group{name: "tokens", about: "Credentials, with their roles and scopes.", routes: []route{
 		{method: "GET", path: "/v1/whoami", id: "whoAmI", summary: "Show your name, roles and scope",
 			handler: handle(whoAmI), answer: "principal roles:[string] acting_for? credential? " + scopeShape},
-		{method: "GET", path: "/v1/tokens", id: "listTokens", summary: "List the credentials (operator)",
+		{method: "GET", path: "/v1/tokens", id: "listTokens", summary: "List the credentials (operator or backup)",
 			handler: handle(listTokens), answer: "credentials:[Credential]"},
 		{method: "POST", path: "/v1/tokens", id: "createToken", summary: "Create a token, which is shown only once (operator)",
 			handler: handle(createToken), answer: "id principal token"},

@@ -39,7 +39,7 @@ func (a *app) statusCommand() *cobra.Command {
 	var f statusFlags
 	c := cli.Leaf(cli.Verb{Use: "status", Short: "Show the cluster's health: who leads, who lags, what is wrong",
 		Long: `--check exits with 0 if the cluster is healthy, 1 if it works but needs attention, 2 if it cannot
-write, and 3 if no node answers.`,
+write, and 3 if it cannot get the status.`,
 		Example: `raftboard status
 raftboard status --check`,
 		Args: cobra.NoArgs,

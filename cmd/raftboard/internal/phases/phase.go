@@ -245,7 +245,8 @@ raftboard phase complete draft`,
 
 func (a *app) phaseReopenCommand() *cobra.Command {
 	return cli.Leaf(cli.Verb{Use: "reopen PHASE", Short: "Reopen a completed phase (its owner or a supervisor)",
-		Long: `Phases that were built from it become stale until they are rebuilt from the new version.`,
+		Long: `Phases that were built from it become stale until they are rebuilt from the new version. While one
+of them is in progress, only a supervisor may reopen it.`,
 		Example: `raftboard phase define audit
 raftboard phase write audit '{"summary":"ok"}' --read 0 --complete
 raftboard phase reopen audit`,
@@ -261,8 +262,8 @@ func (a *app) phaseReadCommand() *cobra.Command {
 	var atRev uint64
 	var raw bool
 	c := cli.Leaf(cli.Verb{Use: "read PHASE", Short: "Show a phase and its data",
-		Long: `Until the phase is completed, only its owner, the holder of its lock, orchestrators and supervisors
-see the data. For others the exit code is 4.`,
+		Long: `Until the phase is completed, only its owner, the holder of its lock, orchestrators, supervisors
+and the role backup see the data. For others the exit code is 4.`,
 		Example: `raftboard phase define intake
 raftboard phase write intake '{"summary":"ok"}' --read 0 --complete
 raftboard phase read intake --raw`,
