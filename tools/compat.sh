@@ -134,7 +134,7 @@ compare_speed() {
   hash jq || { echo "install jq, which computes the ratios" >&2; exit 1; }
   build_both
   local round first sides=(OLD NEW)
-  for round in $(seq "${ROUNDS:-5}"); do
+  for round in $(seq "${ROUNDS:-20}"); do
     bench "${sides[0]}" "$round" "$@" &
     first=$!
     [ -n "${TOGETHER:-}" ] || wait "$first"
@@ -143,9 +143,10 @@ compare_speed() {
     sides=("${sides[1]}" "${sides[0]}")
   done
   jq --slurp --raw-output '
-    def ratios(figure): group_by(.round) | map(INDEX(.side) | (.NEW | figure) / (.OLD | figure)) | sort;
-    def median: (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2;
-    def spread: [median, first, last] | map(. * 100 | round / 100) | "\(.[0]) (\(.[1])–\(.[2]))";
+    def ratios(figure): group_by(.round) | map(INDEX(.side) | (.NEW | figure) / (.OLD | figure));
+    def mean: add / length;
+    def spread: map(log) | mean as $m | (2 * (map(. - $m | . * .) | add / ([length - 1, 1] | max) / length | sqrt)) as $error
+      | [$m, $m - $error, $m + $error] | map(exp * 100 | round / 100) | "\(.[0]) (\(.[1])–\(.[2]))";
     "| work | callers | rate | CPU time of an operation |", "|---|---|---|---|",
     (group_by(.workload, .callers)[] | "| \(.[0].workload) | \(.[0].callers) | \(ratios(.ops_per_s) | spread) | "
       + "\(ratios(.node_cpu_us_per_op + .client_cpu_us_per_op) | spread) |")' "$scratch"/bench-*
