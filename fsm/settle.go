@@ -12,6 +12,10 @@ import (
 // for the commands behind it, which may be of other boards.
 const settleShare = 2
 
+// steeringShare is the part of that which goes to a cancel, retry or edit of many items. It runs entry after entry for
+// seconds, so every write to another board meanwhile waits for one or two of its entries.
+const steeringShare = 8
+
 // settleAll gives the unsettled boards their turns in a tick. Each entry begins with another one.
 func (m *machine) settleAll() {
 	names, work := m.state.UnsettledBoards(), m.state.Budget()
@@ -42,6 +46,9 @@ func (m *machine) resumeTriggers(name string) {
 // When none is left, it serves the waits.
 func (m *machine) settle(name string, units int) {
 	s := m.state
+	if s.Steering(name) != nil {
+		units /= steeringShare
+	}
 	s.Budget().Within(units, func() {
 		for first := true; s.Unsettled(name) && !s.AwaitsCaller(name) && (first || !s.Budget().Spent()); first = false {
 			x := s.BeginTxn(name, s.Steering(name))
