@@ -33,7 +33,8 @@ type Selection struct {
 	Progress func(Steered)
 }
 
-// Steered counts what Cancel, Retry or Edit did, or would do.
+// Steered counts what Cancel, Retry or Edit did, or would do. Their error is nil even if some of many items
+// stayed as they were, so check Forbidden, Skipped and Held.
 type Steered struct {
 	Changed    uint64 // selected items
 	Dependents uint64 // other items that were cancelled or redone with them

@@ -129,7 +129,8 @@ check_python() {
 }
 
 # Each version runs its own client and nodes, and every other round begins with the new one. With TOGETHER=1 both run at once,
-# so that they meet the same noise.
+# so that they meet the same noise. A figure is the geometric mean of the rounds' ratios, plus and minus two standard errors.
+# From about 20 rounds on, that is a 95 % interval.
 compare_speed() {
   hash jq || { echo "install jq, which computes the ratios" >&2; exit 1; }
   build_both

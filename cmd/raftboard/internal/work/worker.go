@@ -66,7 +66,8 @@ and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} 
 error may add "park":true or "retry_after":"30s". If CMD crashes or --time-limit is over, the answers
 that it has printed count and the other items fail. On a later attempt, an item runs alone.
 The line of an item with files has "in_dir" and "out_dir". To attach files to any other item, make
-the directory $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line, at most its last 255 characters.
+the directory $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line, or its last 255 characters if
+it is longer.
 
 The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
 items. With --until-empty, work exits with 0 when all items are done or cancelled, and with 4 when
