@@ -12,8 +12,8 @@ import (
 // for the commands behind it, which may be of other boards.
 const settleShare = 2
 
-// steeringShare is the part of that which goes to a cancel, retry or edit of many items. It runs entry after entry for
-// seconds, so every write to another board meanwhile waits for one or two of its entries.
+// steeringShare divides that part again for a cancel, retry or edit of many items, which leaves room for about one step.
+// Such a command fills entry after entry for seconds, and each write to another board waits for one or two of them.
 const steeringShare = 8
 
 // settleAll gives the unsettled boards their turns in a tick. Each entry begins with another one.

@@ -246,7 +246,7 @@ raftboard phase complete draft`,
 func (a *app) phaseReopenCommand() *cobra.Command {
 	return cli.Leaf(cli.Verb{Use: "reopen PHASE", Short: "Reopen a completed phase (its owner or a supervisor)",
 		Long: `Phases that were built from it become stale until they are rebuilt from the new version. While one
-of them is in progress, only a supervisor may reopen it.`,
+of them is in progress, only a supervisor may reopen the phase.`,
 		Example: `raftboard phase define audit
 raftboard phase write audit '{"summary":"ok"}' --read 0 --complete
 raftboard phase reopen audit`,
