@@ -18,18 +18,18 @@
 //
 // Each subject names the files to read first.
 //
-//   - Tables hold versioned records, which a Txn changes: tables.go, txn.go, commit.go.
-//   - The busiest records are kept as the bytes that their digest covers: digest.go, packed.go.
+//   - Tables hold versioned records, which a Txn changes: table_list.go, txn.go, commit.go.
+//   - The busiest records are kept as the bytes that their digest covers: digest.go, record_packed.go.
 //   - Readers see a board now or at a rev, and follow its feed: view.go, past.go, eventlog.go.
-//   - Loops and lanes keep answers for retries: window.go, lane.go.
-//   - The queue orders items by status, prerequisites and rules: queue.go, needs.go, rules.go.
-//   - Triggers, logs and attachments belong to items and keys: trigger.go, attemptlog.go, attachments.go.
+//   - Loops and lanes keep answers for retries: window.go, loop_lanes.go.
+//   - The queue orders items by status, prerequisites and rules: queue.go, queue_needs.go, queue_rules.go.
+//   - Triggers, logs and attachments belong to items and keys: trigger.go, worker_logs.go, attachment_refs.go.
 //   - Provenance records who cites and reads what: marks.go, readers.go.
-//   - Phases, messages, files and locks have their own records: phase.go, message.go, file.go, pathlock.go.
-//   - Limits, a board's cap and the memory budget bound the state: limits.go, room.go, memory.go.
+//   - Phases, messages, files and locks have their own records: phase.go, message.go, file.go, lock.go.
+//   - Limits, a board's cap and the memory budget bound the state: limits.go, room.go, room_memory.go.
 //   - Large work is spread over many log entries: job.go, followup.go.
 //   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
-//   - Feature levels decide what is stored, and what an older client's backup holds: level.go, olderbackup.go.
+//   - Feature levels decide what is stored, and what an older client's backup holds: level.go, backup.go.
 //
 // What needs none of this package's private names is under fsm/internal, where a release does not freeze it: the
 // containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in internal/leaseinfo.

@@ -224,7 +224,7 @@ func keeping() []Mutant {
 	return []Mutant{
 		{Name: "M45", What: "a node gives up committed entries for a leader that lacks them", Where: "node/committed.go, node/lostwrites.go",
 			Workloads: list("append"), Nemeses: list("rollback"), Fires: list("D2"), Driver: Sim},
-		{Name: "M46", What: "wall time never goes back, so a clock that was ahead freezes all timestamps", Where: "fsm/state/wall.go",
+		{Name: "M46", What: "wall time never goes back, so a clock that was ahead freezes all timestamps", Where: "fsm/state/time_wall.go",
 			Workloads: list("lease"), Nemeses: list("clock"), Seconds: 30, Fires: list("L10"), Driver: Sim},
 	}
 }
@@ -235,13 +235,13 @@ func steering() []Mutant {
 	return []Mutant{
 		{Name: "M47", What: "a cancel leaves the holder able to complete", Where: "fsm/board/item.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q11"), Driver: Sim},
-		{Name: "M48", What: "a claim that can wait overlooks the running limit", Where: "fsm/state/hold.go",
+		{Name: "M48", What: "a claim that can wait overlooks the running limit", Where: "fsm/state/queue_rules_hold.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q12"), Driver: Sim},
-		{Name: "M49", What: "a new leadership forgets the grants that count against a rate", Where: "fsm/state/hold.go",
+		{Name: "M49", What: "a new leadership forgets the grants that count against a rate", Where: "fsm/state/queue_rules_hold.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q13"), Driver: Sim},
 		{Name: "M50", What: "a waiting claim gets an item that is assigned to somebody else", Where: "fsm/board/serve.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q14"), Driver: Sim},
-		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/after.go",
+		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/queue_after.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q15"), Driver: Sim},
 		{Name: "M60", What: "a work batch is not remembered, so a retry runs its steps again", Where: "fsm/board/workbatch.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("S1"), Driver: Sim},

@@ -20,16 +20,16 @@ func TestNoPlaceLacksAStoredField(t *testing.T) {
 		laterDigestsCoverEveryField(t)
 	})
 	t.Run("reader.go", readersRestoreEveryField)
-	t.Run("folded.go", foldingKeepsEveryField)
+	t.Run("record_folded.go", foldingKeepsEveryField)
 	t.Run("level.go", level3StoresOnlyReleasedFields)
 	t.Run("decisions", func(t *testing.T) {
 		const decided = 1290
 		if got := countStoredFields(func(protoreflect.FieldDescriptor) bool { return false }); got != decided {
 			t.Errorf(`the stored fields have changed. Go through this list, and then set decided to %d:
 sound.go: a field with a valid range needs a check, which guards imports
-memory.go: a text or a list needs a price
-restoretime.go: a board time from which the board still decides something needs a shift
-folded.go: a field that a claim or a completion changes must be folded, or finished items take more memory`, got)
+room_memory.go: a text or a list needs a price
+restore_time.go: a board time from which the board still decides something needs a shift
+record_folded.go: a field that a claim or a completion changes must be folded, or finished items take more memory`, got)
 		}
 	})
 }

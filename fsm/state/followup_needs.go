@@ -7,7 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file has the follow-ups that keep the counts of needs.go.
+// This file has the follow-ups that keep the counts of queue_needs.go.
 
 // outdated tells whether a dependent still counts a prerequisite as the opposite of what it is. f may be nil.
 func outdated(f *boardpb.FollowUp, dependent string) bool {

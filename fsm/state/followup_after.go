@@ -7,7 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file has the follow-ups that keep the groups and the followers of after.go.
+// This file has the follow-ups that keep the groups and the followers of queue_after.go.
 
 // newGroup counts the items of a pattern that nobody follows yet. If they are too many, it leaves that to a follow-up.
 func (x *Txn) newGroup(p Pattern) *afterGroup {
