@@ -18,12 +18,12 @@
 // Each subject names the files to read first.
 //
 //   - Every command is described, checked, permitted and remembered: operation.go, check.go, permit.go, kept.go.
-//   - Keys are written alone or together, with citations and files: entry.go, txn.go, cite.go, attach.go.
+//   - Keys are written alone or together, with citations and files: entry.go, txn.go, cite.go, attachment.go.
 //   - Loops hold leases, which fence writes and expire: loop.go, lease.go, fence.go, expire.go.
-//   - Items are posted, claimed, steered and removed: enqueue.go, queue.go, steering.go, purge.go.
-//   - Workers wait for items, take batches and report: serve.go, workbatch.go, report.go.
-//   - Triggers post items, and reviews decide what lands: trigger.go, review.go.
-//   - Agents lock paths and read messages: pathlock.go, inbox.go.
+//   - Items are posted, claimed, steered and removed: queue_post.go, queue.go, steer.go, queue_purge.go.
+//   - Workers wait for items, take batches and report: wait_serve.go, worker_batch.go, worker_report.go.
+//   - Triggers post items, and reviews decide what lands: trigger.go, queue_review.go.
+//   - Agents lock paths and read messages: lock_path.go, message_inbox.go.
 //   - Phases, the transcript and shared files have their descriptors here: phase.go, message.go, file.go.
 //   - Operators manage boards, nodes and credentials: manage.go, restore.go, cluster.go, credential.go.
 //   - Reads return records and events, or explain them: read.go, feed.go, trace.go, why.go.

@@ -13,7 +13,7 @@ func TestEveryOperationHasADescriptorWithARole(t *testing.T) {
 		arm := arms.Get(i)
 		switch op := descriptorOf(c.NewField(arm).Message().Interface()); {
 		case op == nil:
-			t.Errorf("%s: add its descriptor to the list in operations.go", arm.Name())
+			t.Errorf("%s: add its descriptor to the list in operation_list.go", arm.Name())
 		case op.arm != arm:
 			t.Errorf("%s: give it a message of its own", arm.Name())
 		case op.role.allows == nil:

@@ -233,17 +233,17 @@ func keeping() []Mutant {
 func steering() []Mutant {
 	elections := list("kill", "transfer") // the same for all, so that they share one run without a bug
 	return []Mutant{
-		{Name: "M47", What: "a cancel leaves the holder able to complete", Where: "fsm/board/item.go",
+		{Name: "M47", What: "a cancel leaves the holder able to complete", Where: "fsm/board/steer_item.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q11"), Driver: Sim},
 		{Name: "M48", What: "a claim that can wait overlooks the running limit", Where: "fsm/state/queue_rules_hold.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q12"), Driver: Sim},
 		{Name: "M49", What: "a new leadership forgets the grants that count against a rate", Where: "fsm/state/queue_rules_hold.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q13"), Driver: Sim},
-		{Name: "M50", What: "a waiting claim gets an item that is assigned to somebody else", Where: "fsm/board/serve.go",
+		{Name: "M50", What: "a waiting claim gets an item that is assigned to somebody else", Where: "fsm/board/wait_serve.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q14"), Driver: Sim},
 		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/queue_after.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q15"), Driver: Sim},
-		{Name: "M60", What: "a work batch is not remembered, so a retry runs its steps again", Where: "fsm/board/workbatch.go",
+		{Name: "M60", What: "a work batch is not remembered, so a retry runs its steps again", Where: "fsm/board/worker_batch.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("S1"), Driver: Sim},
 	}
 }
@@ -252,19 +252,19 @@ func steering() []Mutant {
 func team() []Mutant {
 	locks, faults := list("locks"), list("kill", "pause")
 	return []Mutant{
-		{Name: "M52", What: "a lock on a directory does not cover its files", Where: "fsm/board/pathlockline.go",
+		{Name: "M52", What: "a lock on a directory does not cover its files", Where: "fsm/board/lock_waits.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K1"), Driver: Sim},
-		{Name: "M53", What: "a waiting request gets its paths without a look at who holds others above or below them", Where: "fsm/board/pathlockline.go",
+		{Name: "M53", What: "a waiting request gets its paths without a look at who holds others above or below them", Where: "fsm/board/lock_waits.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K1"), Driver: Sim},
-		{Name: "M54", What: "a request that has waited gets only the first of its paths", Where: "fsm/board/pathlock.go",
+		{Name: "M54", What: "a request that has waited gets only the first of its paths", Where: "fsm/board/lock_path.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K2"), Driver: Sim},
-		{Name: "M55", What: "the generation of a lock counts within its loop", Where: "fsm/board/pathlock.go",
+		{Name: "M55", What: "the generation of a lock counts within its loop", Where: "fsm/board/lock_path.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K3"), Driver: Sim},
 		{Name: "M56", What: "a lock outlives an item that is cancelled", Where: "fsm/board/fence.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K4"), Driver: Sim},
-		{Name: "M57", What: "an unlock without force also ends the locks of others", Where: "fsm/board/pathunlock.go",
+		{Name: "M57", What: "an unlock without force also ends the locks of others", Where: "fsm/board/lock_release.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K5"), Driver: Sim},
-		{Name: "M58", What: "a lock for no item never expires", Where: "fsm/board/pathlock.go",
+		{Name: "M58", What: "a lock for no item never expires", Where: "fsm/board/lock_path.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K6"), Driver: Sim},
 		{Name: "M59", What: "an inbox skips the message after its read position", Where: "internal/inbox/reader.go",
 			Workloads: locks, Nemeses: faults, Fires: list("U7"), Driver: Sim},
