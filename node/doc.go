@@ -26,15 +26,15 @@
 //
 //   - Writes wait in a bounded queue and get board time (P9, P10, P35): propose.go, queue.go, clock.go.
 //   - A read waits until a majority has answered something that was sent later (P2, P6): read.go, fence.go.
-//   - A leader opens, keeps and hands over its term (P5, P7, P8, P23, P41): lead.go, leaderlease.go, handover.go.
-//   - Followers replace a dead or silent leader before raft would (P40): succession.go, silence.go.
+//   - A leader opens, keeps and hands over its term (P5, P7, P8, P23, P41): lead.go, leader_lease.go, leader_handover.go.
+//   - Followers replace a dead or silent leader before raft would (P40): succession.go, election_silent_leader.go.
 //   - Replication adapts to far and lagging peers (P1, P24, P27, P28, P32): transport.go, pipeline.go.
 //   - The stores stop the node when a disk fails (P3, P16 to P20, P31): storage.go, guards.go, stall.go.
 //   - Snapshots are taken, sent and installed (P4b, P4d, P22): snapwhen.go, snapsend.go, restore.go.
 //   - A start checks the data before raft sees it (P4c, P21): recovery.go.
-//   - Nodes found, join, leave and recover a cluster (P25, P26): bootstrap.go, membership.go, refound.go.
-//   - Nodes notice differing states and lost commits, and stop: digest.go, lostwrites.go.
-//   - raftConfig holds every setting of the library (P15, P34, P37): node.go, timing.go.
+//   - Nodes found, join, leave and recover a cluster (P25, P26): bootstrap.go, membership.go, recovery_cluster.go.
+//   - Nodes notice differing states and lost commits, and stop: digest.go, recovery_lost_writes.go.
+//   - raftConfig holds every setting of the library (P15, P34, P37): node.go, election_timing.go.
 //
 // # Tests
 //

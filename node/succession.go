@@ -13,7 +13,7 @@ import (
 // disk and no link that loses packets does both. So when a majority of the voters find that of the
 // leader they follow, one of them stands for election at once, and not after a heartbeat timeout, a
 // refused pre-vote and a second timeout. Whoever could still commit keeps a majority and so its
-// term. Where a machine vanishes without a word, silence.go finds it lost.
+// term. Where a machine vanishes without a word, election_silent_leader.go finds it lost.
 //
 // It is the one with the longest log of those who lost the leader: all of them may vote for it, and
 // two never split the votes. What a leader sent is in the log before its connections are closed

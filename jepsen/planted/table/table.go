@@ -214,7 +214,7 @@ func queue() []Mutant {
 // leadership are the bugs of handing it over.
 func leadership() []Mutant {
 	return []Mutant{
-		{Name: "M44", What: "the leadership is offered to a voter that does not answer, for as long as the call takes", Where: "node/handover.go",
+		{Name: "M44", What: "the leadership is offered to a voter that does not answer, for as long as the call takes", Where: "node/leader_handover.go",
 			Workloads: list("operations"), Nemeses: list("handover"), Fires: list("B5"), Driver: Sim},
 	}
 }
@@ -222,7 +222,7 @@ func leadership() []Mutant {
 // keeping are the bugs that lose or change data in silence.
 func keeping() []Mutant {
 	return []Mutant{
-		{Name: "M45", What: "a node gives up committed entries for a leader that lacks them", Where: "node/committed.go, node/lostwrites.go",
+		{Name: "M45", What: "a node gives up committed entries for a leader that lacks them", Where: "node/storage_commit_mark.go, node/recovery_lost_writes.go",
 			Workloads: list("append"), Nemeses: list("rollback"), Fires: list("D2"), Driver: Sim},
 		{Name: "M46", What: "wall time never goes back, so a clock that was ahead freezes all timestamps", Where: "fsm/state/time_wall.go",
 			Workloads: list("lease"), Nemeses: list("clock"), Seconds: 30, Fires: list("L10"), Driver: Sim},

@@ -13,7 +13,7 @@ import (
 // others refuse its pre-vote until they have looked too. So each follower measures the silence itself, and a leader
 // that a majority has not heard for silentAfter is succeeded like one whose process ended (succession.go).
 //
-// A leader's heartbeats wait neither for its disk nor for its state machine, and silentAfter (timing.go) allows for the
+// A leader's heartbeats wait neither for its disk nor for its state machine, and silentAfter (election_timing.go) allows for the
 // links and for its recent pauses. The clocks decide only when an election begins, and Raft's votes decide who wins it.
 
 // askAfter is when a follower asks the other voters. They answer once they reach silentAfter, so the time to
