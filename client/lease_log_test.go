@@ -279,7 +279,7 @@ func TestHoweverAnAttemptEndsItsCauseIsKept(t *testing.T) {
 		"long":      {returns(fmt.Errorf("%s: %w", strings.Repeat("x", 100_000), stuck)), "xxx", "step 3"},
 		"postponed": {returns(client.RetryAfter(time.Hour, stuck)), "", "step 3"},
 		"stopped":   {returns(errors.Join(client.ErrStopWork, stuck)), "", "step 3"},
-		"panic":     {func(*jobBoard, *client.Lease) error { panic(stuck) }, "step 3", "leaselog_test.go"},
+		"panic":     {func(*jobBoard, *client.Lease) error { panic(stuck) }, "step 3", "lease_log_test.go"},
 		"overdue":   {func(_ *jobBoard, l *client.Lease) error { <-l.Lost(); return stuck }, "time limit of 5s: stuck in step 3", ""},
 		"deaf":      {func(*jobBoard, *client.Lease) error { time.Sleep(time.Minute); return stuck }, "time limit", "step 3"},
 		"cancelled": {func(b *jobBoard, l *client.Lease) error { b.cancel(l.Key()); <-l.Lost(); return stuck }, "", "step 3"},
