@@ -25,16 +25,16 @@
 // cluster's feature level. An operation's descriptor in fsm/board says which level it needs.
 //
 // The files: fsm.go fits step to raft, decode.go reads its entries, step.go has the stages of a command
-// on a board, cluster.go those of a command of the cluster, snapshot.go the snapshot's form, snapshotload.go loads one,
-// ahead.go prepares a replay's next entries, feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in
+// on a board, cluster.go those of a command of the cluster, snapshot.go the snapshot's form, snapshot_load.go loads one,
+// decode_ahead.go prepares a replay's next entries, feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.
 //
 // An entry has one budget for the work that grows with the state (fsm/internal/budget). A commit stores what does
-// not fit as a follow-up, and settle.go does it in later entries.
+// not fit as a follow-up, and followup.go does it in later entries.
 //
 // Before a commit ends, fsm/internal/trigger compares its events with the triggers and posts their items.
 //
-// A work batch is one command whose steps each take a commit of their own: workbatch.go runs them, and
-// decodebatch.go reads them.
+// A work batch is one command whose steps each take a commit of their own: worker_batch.go runs them, and
+// decode_batch.go reads them.
 package fsm
