@@ -1,4 +1,4 @@
-"""The cases of waiting claims that every interface passes. cmd/raftboard/waitingclaims_test.go explains the steps."""
+"""The cases of waiting claims that every interface passes. cmd/raftboard/claim_wait_test.go explains the steps."""
 
 import json
 import signal
