@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -71,4 +72,10 @@ func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
 		return l.Release(ctx)
 	}
 	return res, err
+}
+
+// RetryAfterAttempts is [Lease.RetryAfter] for a caller that has only the number of an item's attempts.
+func RetryAfterAttempts(attempts uint32) time.Duration {
+	failed := min(max(attempts, 1)-1, 16)
+	return min(firstRetry<<failed, longestRetry)
 }
