@@ -1,4 +1,4 @@
-"""Make one call of faces_test.go with the Python client, and exit with its refusal."""
+"""Make one call of interfaces_rules_test.go with the Python client, and exit with its refusal."""
 
 import sys
 
