@@ -95,32 +95,32 @@ func within(dir string, rooms ...string) bool {
 // always import what lies below itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"fsm/internal":     {},
-		"fsm/pb":           {},
-		"fsm/state":        {"fsm/pb", "fsm/internal/budget", "internal/triggerinput", "internal/leaseinfo"},
-		"fsm/board":        {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/attachname", "internal/attempts", "internal/leaseinfo"},
-		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
-		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/attempts"},
-		"fsm/insight":      {"fsm/pb", "fsm/state", "fsm/board", "internal/attempts", "internal/leaseinfo"},
-		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board", "internal/inbox", "internal/leaseinfo"},
-		"fsm/files":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/attempts"},
-		"node":             {"fsm", "internal/platform"},
-		"transport/pb":     {"fsm/pb"},
-		"transport/certs":  {}, // the client needs it too
-		"transport":        {"fsm", "node", "transport/pb"},
-		"client":           {"fsm/pb", "transport/pb", "transport/certs"},
-		"cmd":              {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
-		"jepsen":           {"fsm", "node", "transport", "client", "jepsen"},
-		"internal/planted": {}, // it knows no room of the product
-		"internal/logtail": {"fsm/pb"},
-		"internal/hint":    {"fsm/pb"},
-		"deploy":           {},
-		"internal/profile": {"transport/certs"},
-		"internal/invite":  {"transport/pb", "transport/certs", "internal/egress"},
-		"internal/egress":  {},
-		"internal":         {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
+		"fsm/internal":             {},
+		"fsm/pb":                   {},
+		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo"},
+		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
+		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
+		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/steer":                {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts"},
+		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
+		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
+		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts"},
+		"node":                     {"fsm", "internal/system/platform"},
+		"transport/pb":             {"fsm/pb"},
+		"transport/certs":          {}, // the client needs it too
+		"transport":                {"fsm", "node", "transport/pb"},
+		"client":                   {"fsm/pb", "transport/pb", "transport/certs"},
+		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
+		"jepsen":                   {"fsm", "node", "transport", "client", "jepsen"},
+		"internal/testing/planted": {}, // it knows no room of the product
+		"internal/fsm/logtail":     {"fsm/pb"},
+		"internal/errors/hint":     {"fsm/pb"},
+		"deploy":                   {},
+		"internal/login/profile":   {"transport/certs"},
+		"internal/login/invite":    {"transport/pb", "transport/certs", "internal/network/egress"},
+		"internal/network/egress":  {},
+		"internal":                 {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
 		// Parts of one layer reach each other only through interfaces that package transport connects.
 		"transport/internal":             {}, // a new part needs a row
@@ -129,7 +129,7 @@ func mayImport() map[string][]string {
 		"transport/internal/member":      serverParts(),
 		"transport/internal/wire":        serverParts(),
 		"transport/internal/rank":        {},
-		"transport/internal/query":       append(serverParts("rank"), "internal/attemptreads", "internal/inbox"),
+		"transport/internal/query":       append(serverParts("rank"), "internal/fsm/attemptreads", "internal/fsm/inbox"),
 		"transport/internal/auth":        serverParts("member"),
 		"transport/internal/monitor":     serverParts("member", "wire", "query", "backups", "attachments"),
 		"transport/internal/blob":        serverParts(),
@@ -142,15 +142,15 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"internal/attemptreads":        {"fsm/pb", "fsm/state", "fsm/board", "internal/attempts", "internal/leaseinfo"},
-		"internal/inbox":               {"fsm/pb", "fsm/state", "internal/leaseinfo"},
-		"internal/attempts":            {"fsm/pb", "fsm/state", "internal/logtail", "internal/leaseinfo"},
+		"internal/fsm/attemptreads":    {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
+		"internal/fsm/inbox":           {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
+		"internal/fsm/attempts":        {"fsm/pb", "fsm/state", "internal/fsm/logtail", "internal/fsm/leaseinfo"},
 		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
-		"internal/attachname":          {},
-		"internal/triggerinput":        {},
-		"fsm/internal/filelist":        {"fsm/pb", "internal/attachname"},
-		"internal/leaseinfo":           {"fsm/pb"},
-		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/triggerinput"},
+		"internal/fsm/attachname":      {},
+		"internal/fsm/triggerinput":    {},
+		"fsm/internal/filelist":        {"fsm/pb", "internal/fsm/attachname"},
+		"internal/fsm/leaseinfo":       {"fsm/pb"},
+		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
@@ -160,10 +160,10 @@ func mayImport() map[string][]string {
 
 // plants is the leaf package that even the state machine may import: it is empty
 // without the build tag "faults", which a test of its own proves on the release binary.
-const plants = "internal/planted"
+const plants = "internal/testing/planted"
 
 // hints is the other package of internal/ that the state machine and the node may import. It knows no world either.
-const hints = "internal/hint"
+const hints = "internal/errors/hint"
 
 // serverParts lists what every package of transport/internal may import, and the named ones besides.
 func serverParts(names ...string) []string {
@@ -176,7 +176,12 @@ func serverParts(names ...string) []string {
 
 // ofStateMachine includes the parts that stand in internal/ only so that the server can call them too.
 func ofStateMachine(dir string) bool {
-	return within(dir, "fsm", "internal/attempts", "internal/attemptreads", "internal/inbox", "internal/leaseinfo")
+	return within(dir, "fsm", "internal/fsm") && !sharedWithClients(dir)
+}
+
+// sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
+func sharedWithClients(dir string) bool {
+	return within(dir, "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput")
 }
 
 func TestImportsGoOneWay(t *testing.T) {
@@ -220,7 +225,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !ofStateMachine(s.dir) && !within(s.dir, "internal/fence", "internal/logtail", "internal/attachname", "internal/triggerinput", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/model/fence", hints) {
 			continue
 		}
 		for _, path := range s.imports() {
@@ -248,7 +253,7 @@ func TestNodeKnowsNoWire(t *testing.T) {
 
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
-		module + "/internal/gateway/gatewaytest", module + "/internal/testgc", "testing"}
+		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", "testing"}
 	for _, s := range sources(t) {
 		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "jepsen") {
 			continue

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
-	"raftboard/internal/platform"
+	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/system/platform"
 )
 
 // DownloadAll writes files of a version to dir/below/NAME, several at once. Below is a path with slashes, such as a key, or "".

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
 )
 
 // TransferOptions are the options of uploads and downloads.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/transfer"
+	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

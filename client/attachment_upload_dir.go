@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachfile"
-	"raftboard/internal/attachname"
+	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/worker/attachfile"
 )
 
 // readNow opens a file without waiting for a writer, should it be a named pipe.

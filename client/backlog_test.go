@@ -9,7 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/keyset"
+	"raftboard/internal/keys/keyset"
 )
 
 func TestABacklogKeepsItsOrderExceptForPrerequisites(t *testing.T) {

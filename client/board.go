@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/joblog"
+	"raftboard/internal/worker/joblog"
 	wirepb "raftboard/transport/pb"
 )
 

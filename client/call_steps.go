@@ -6,7 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/partway"
+	"raftboard/internal/errors/partway"
 )
 
 // withLoop runs a job of many commands under a loop of its own, so that each command takes effect

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // ClaimOptions of Claim and ClaimNext.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // WithOnWait makes a claim call notify before it begins to wait, with the answer that says what is in

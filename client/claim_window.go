@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/system/concurrent"
 )
 
 // claimWindow bounds the bytes of the claims and completions that a client has in flight. A grant brings the item's value,

@@ -13,10 +13,10 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"raftboard/internal/egress"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/platform"
-	"raftboard/internal/secrets"
+	"raftboard/internal/network/egress"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/secrets"
 )
 
 // featureLevel is the highest feature level whose records this client knows. Every call states it,

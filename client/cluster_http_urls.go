@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 )
 
 // headStart is how long the chosen endpoint connects alone before the others are tried beside it.

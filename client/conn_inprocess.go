@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/invite"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/invite"
+	"raftboard/internal/login/profile"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )

@@ -10,10 +10,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/partway"
-	"raftboard/internal/planted"
-	"raftboard/internal/transfer"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/testing/planted"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/egress"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
+	"raftboard/internal/network/egress"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )
@@ -63,7 +63,7 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// codeError is the sentinel of one code. A test holds the list below to the table in internal/errcode.
+// codeError is the sentinel of one code. A test holds the list below to the table in internal/errors/errcode.
 type codeError boardpb.Code
 
 func (c codeError) Error() string {

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/joblog"
+	"raftboard/internal/worker/joblog"
 )
 
 // CountReports counts the reports that take a command of their own. Call it before any job prints.

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/stepkey"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/model/tooldef"
 )
 
 // fileInput has the arguments of all tools for files but mem_wait. Each schema admits only its own.

@@ -18,15 +18,15 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"golang.org/x/net", "golang.org/x/sys", "golang.org/x/text", // of gRPC itself
 	}
 	own := map[string]bool{"raftboard/client": true, "raftboard/fsm/pb": true, "raftboard/transport/pb": true,
-		"raftboard/internal/fence": true, "raftboard/internal/inprocess": true, "raftboard/internal/modeltext": true,
-		"raftboard/internal/platform": true, "raftboard/internal/nextstep": true, "raftboard/internal/tokenfile": true, "raftboard/internal/concurrent": true,
-		"raftboard/internal/strictjson": true, "raftboard/internal/errcode": true, "raftboard/internal/tooldef": true, "raftboard/internal/hint": true,
-		"raftboard/internal/attachname": true, "raftboard/internal/stepkey": true, "raftboard/internal/invite": true, "raftboard/internal/profile": true, "raftboard/internal/egress": true,
-		"raftboard/transport/certs":   true, // TLS: the standard library and gRPC
-		"raftboard/internal/workpath": true, "raftboard/internal/partway": true, "raftboard/internal/workerlimit": true, "raftboard/internal/keyset": true,
-		"raftboard/internal/attachfile": true, "raftboard/internal/units": true,
-		"raftboard/internal/transfer": true, "raftboard/internal/joblog": true, "raftboard/internal/logtail": true, "raftboard/internal/secrets": true, "raftboard/internal/recipient": true,
-		"raftboard/internal/planted": true} // of the fault tests: empty without their build tag
+		"raftboard/internal/model/fence": true, "raftboard/internal/network/inprocess": true, "raftboard/internal/model/modeltext": true,
+		"raftboard/internal/system/platform": true, "raftboard/internal/errors/nextstep": true, "raftboard/internal/login/tokenfile": true, "raftboard/internal/system/concurrent": true,
+		"raftboard/internal/format/strictjson": true, "raftboard/internal/errors/errcode": true, "raftboard/internal/model/tooldef": true, "raftboard/internal/errors/hint": true,
+		"raftboard/internal/fsm/attachname": true, "raftboard/internal/keys/stepkey": true, "raftboard/internal/login/invite": true, "raftboard/internal/login/profile": true, "raftboard/internal/network/egress": true,
+		"raftboard/transport/certs":          true, // TLS: the standard library and gRPC
+		"raftboard/internal/worker/workpath": true, "raftboard/internal/errors/partway": true, "raftboard/internal/worker/workerlimit": true, "raftboard/internal/keys/keyset": true,
+		"raftboard/internal/worker/attachfile": true, "raftboard/internal/format/units": true,
+		"raftboard/internal/network/transfer": true, "raftboard/internal/worker/joblog": true, "raftboard/internal/fsm/logtail": true, "raftboard/internal/worker/secrets": true, "raftboard/internal/messages/recipient": true,
+		"raftboard/internal/testing/planted": true} // of the fault tests: empty without their build tag
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {

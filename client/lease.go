@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/joblog"
+	"raftboard/internal/worker/joblog"
 )
 
 // Lease is a grant of a key to a loop. Until its work ends the client renews it. It is

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
+	"raftboard/internal/fsm/attachname"
 	wirepb "raftboard/transport/pb"
 )
 

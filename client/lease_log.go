@@ -7,7 +7,7 @@ import (
 	"math"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/joblog"
+	"raftboard/internal/worker/joblog"
 )
 
 // Stderr returns a writer to the attempt's log, which [Board.Logs] and `raftboard logs` read. A write never fails and never

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/partway"
-	"raftboard/internal/workpath"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/recipient"
+	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // mutateAttempts is SPEC KV-7: one attempt and three retries.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // Pool is several loops of one board, for callers with more than 256 writes in flight.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/partway"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/system/concurrent"
 )
 
 // PostAllOptions are the options of PostAll. The zero value posts the list, or resumes it.

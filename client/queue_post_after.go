@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/keyset"
+	"raftboard/internal/keys/keyset"
 )
 
 func isPattern(entry string) bool { return strings.Contains(entry, "*") }

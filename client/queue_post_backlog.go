@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keyset"
+	"raftboard/internal/keys/keyset"
 )
 
 // The board's limits for items and for one Enqueue.

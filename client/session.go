@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/internal/concurrent"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/partway"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/keys/stepkey"
 )
 
 // maxSelectedKeys is how many keys one command may name.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/tokenfile"
+	"raftboard/internal/login/tokenfile"
 )
 
 // tokens is where the token of a client comes from. A file is read for each new stream and each call

@@ -12,9 +12,9 @@ import (
 	"sync"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/model/tooldef"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 )
 
 // ErrNeedsLoop tells a host that it ran a file tool without a loop, so that no retry by the model can succeed.

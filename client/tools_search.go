@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/testing/planted"
 	wirepb "raftboard/transport/pb"
 )
 

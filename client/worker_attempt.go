@@ -8,8 +8,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/stepkey"
-	"raftboard/internal/transfer"
+	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

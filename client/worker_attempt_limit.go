@@ -7,8 +7,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/nextstep"
-	"raftboard/internal/workerlimit"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/worker/workerlimit"
 )
 
 // Permanent marks the error of a work function that would fail in the same way again. Board.Work then

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/keys/stepkey"
 )
 
 // MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.

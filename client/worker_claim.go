@@ -6,7 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // next claims the next item or batch, and waits if no item is ready.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 )
 
 // outlast returns a context that ends d after its parent, or d from now if the parent has ended.

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/joblog"
-	"raftboard/internal/secrets"
+	"raftboard/internal/worker/joblog"
+	"raftboard/internal/worker/secrets"
 )
 
 func (b *Board) reporter() *joblog.Reporter {

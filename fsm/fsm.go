@@ -12,7 +12,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Format is the format of batches and snapshots that this binary writes.

@@ -6,7 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // docs/upgrade.md lists what a held level can cost in data or work. These differences cost only time or detail:

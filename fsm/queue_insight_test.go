@@ -7,7 +7,7 @@ import (
 
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 )
 
 // Groups are forgotten when there are too many. The large one comes last, when the table is full already.

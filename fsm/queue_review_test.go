@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
+	"raftboard/internal/fsm/attempts"
 )
 
 // reviewed claims an item, and begins a review whose note is the generation.

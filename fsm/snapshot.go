@@ -17,7 +17,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // A snapshot is a stream of frames, each a length (uvarint) and a message: one header,

@@ -14,8 +14,8 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/fsm/steer"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/attempts"
-	"raftboard/internal/planted"
+	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/testing/planted"
 )
 
 // machine is the deterministic function: (state, stamp, command) → result. It knows no

@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 )
 
 // slot opens a loop of a worker. All workers share one name, as they do with one token.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 )
 
 func queueWithLogs(t *testing.T, items int) *queueRig {

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // The bounds of board time (DESIGN §7).

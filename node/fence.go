@@ -8,7 +8,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // The read fence proves, without a write and without a clock, that no newer leader existed when

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/planted"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/testing/planted"
 )
 
 // dirFormat is the format of the data directory; another one is refused.

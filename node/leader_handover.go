@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
-	"raftboard/internal/planted"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/testing/planted"
 )
 
 // A leader waits up to 2 s for a voter that has caught up. If it is short of space, it takes only one that is ready.

@@ -13,7 +13,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // levelSteps raises the feature level one at a time. A binary of level 2 stops at a level that it does not know

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/node/wal"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/node"
 	"raftboard/node/nodetest"
 )

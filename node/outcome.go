@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // NotDone says that a command was definitely not proposed: it may be repeated anywhere.

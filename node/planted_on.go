@@ -15,11 +15,11 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/node/wal"
 )
 
-// withFaults puts the points of internal/planted between the guards and the disk: what is made to
+// withFaults puts the points of internal/testing/planted between the guards and the disk: what is made to
 // fail here fails as the disk would.
 func withFaults(s Stores) Stores {
 	s.Log, s.Stable, s.Snapshots = faultyLog{s.Log}, faultyStable{s.Stable}, faultySnapshots{s.Snapshots}

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Kind is the consistency of a read.

@@ -14,7 +14,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // A recovery builds the new data in stagingDir, and then commits by writing recoveringVersion into the version

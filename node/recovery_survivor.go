@@ -12,7 +12,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // Survivor is all that a stopped node has: its newest readable snapshot, and every log entry after it. Nobody

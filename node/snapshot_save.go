@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 const unappliedHint = "try again, or at another node; if the majority is lost for good, see raftboard recover --help"

@@ -14,8 +14,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"raftboard/internal/planted"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/testing/planted"
 )
 
 const (

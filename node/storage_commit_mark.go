@@ -15,7 +15,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Raft forgets its commit index at a restart, so a node keeps a mark of its own: the newest entry that it applied.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // checkAccess finds files that this user may not use. Later they would be taken for damaged, and a snapshot would

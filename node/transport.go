@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/node/internal/raftlog"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"raftboard/fsm"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 	"raftboard/node"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/service"

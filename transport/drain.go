@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )

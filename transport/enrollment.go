@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 	"raftboard/node"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/auth"

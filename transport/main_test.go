@@ -3,7 +3,7 @@ package transport_test
 import (
 	"testing"
 
-	"raftboard/internal/testgc"
+	"raftboard/internal/testing/testgc"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/node"
 	"raftboard/transport/internal/enroll"
 	"raftboard/transport/internal/httpport"

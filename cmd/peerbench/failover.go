@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 const (

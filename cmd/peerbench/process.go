@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 const (

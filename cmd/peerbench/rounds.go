@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // options of a run.

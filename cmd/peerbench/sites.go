@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 )
 
 // site tells where a node runs: its address, and the command that starts a program there.

@@ -17,8 +17,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/gatewaytest"
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport/clustertest"
 )
 

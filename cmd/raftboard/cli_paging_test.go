@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/data"
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // commandsOnNewNode starts a node. Its run function executes a command line in this process and

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
 )
 
 // loggedIn is a user whose commands must succeed.

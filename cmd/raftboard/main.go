@@ -18,8 +18,8 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
-	"raftboard/internal/partway"
-	"raftboard/internal/release"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/system/release"
 )
 
 func main() { os.Exit(realMain()) }

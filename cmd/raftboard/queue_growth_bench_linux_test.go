@@ -16,7 +16,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/bench"
 	"raftboard/deploy/localcluster"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 var growthRows = flag.Int("growth-rows", 1_000_000, "rows of the larger job of BenchmarkGrowth")

@@ -15,7 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

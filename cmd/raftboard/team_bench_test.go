@@ -16,8 +16,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/bench"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/mcp"
+	"raftboard/internal/system/concurrent"
 )
 
 var (

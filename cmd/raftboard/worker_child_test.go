@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 func TestAProgramBehindAShellGetsTimeToEndAfterSIGTERM(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 	wirepb "raftboard/transport/pb"
 )
 

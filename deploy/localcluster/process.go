@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/platform"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/system/platform"
 )
 
 // Process is one child. It is to end when its standard input closes, so that it never outlives the

@@ -6,8 +6,8 @@ import (
 	"raftboard/fsm/internal/stored"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attachname"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/attachname"
 )
 
 // constant: the operations on the records of the store of attachments.

@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // constant: the operation invalidate.

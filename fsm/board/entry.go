@@ -9,7 +9,7 @@ import (
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // write is a set or an append on its way through the checks of SPEC F-20.

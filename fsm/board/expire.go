@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Expire ends what a deadline is about, if it is due, or corrects the deadline: it is a

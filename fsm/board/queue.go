@@ -5,8 +5,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/leaseinfo"
-	"raftboard/internal/planted"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/testing/planted"
 )
 
 // nextNow grants the most urgent ready item of a pattern: picking and granting are one operation.

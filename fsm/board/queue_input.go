@@ -9,8 +9,8 @@ import (
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // versionSource is a Txn or a Board.

@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // itemToRequeue finds an item that must have a status, and the generation that the caller saw if it names one.

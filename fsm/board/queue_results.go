@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // ResultsQuery selects the items of a pattern.

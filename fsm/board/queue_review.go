@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
+	"raftboard/internal/fsm/attempts"
 )
 
 // constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.

@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // This file has the changes to one item that package steer applies to many.

@@ -9,7 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // Explain fills in what a Result says in words, from its fields alone: a remembered

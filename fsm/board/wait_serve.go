@@ -6,8 +6,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/leaseinfo"
-	"raftboard/internal/planted"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/testing/planted"
 )
 
 // ServeChanged answers the claims that wait for keys whose leases this Txn changed, those that wait longest

@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // WhyRow is one thing that explains how a key or a phase stands: who is concerned, since when,

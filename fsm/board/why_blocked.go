@@ -7,8 +7,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/attempts"
 )
 
 // whyBlocked says what an item waits for, and whether it waits in vain.

@@ -6,8 +6,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/attempts"
 )
 
 // whyWorkers says where a held item runs, or why no worker takes a ready one.

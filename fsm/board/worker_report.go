@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
+	"raftboard/internal/fsm/attempts"
 )
 
 // constant: the operation report. It does not say that hooks see it, because a node shows them each attempt by itself.

@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
+	"raftboard/internal/fsm/attempts"
 )
 
 // askAgainMs is the pause of a worker that passes over ready items. It does not wait in line, because no change of

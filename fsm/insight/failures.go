@@ -9,7 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 const (

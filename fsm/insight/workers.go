@@ -9,8 +9,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 const workersDefault, workersMax = 100, 1000

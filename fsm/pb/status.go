@@ -3,7 +3,7 @@ package boardpb
 import (
 	"strings"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts,

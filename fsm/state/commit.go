@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Commit applies what was staged: first the records with their digests, then the orders

@@ -32,7 +32,7 @@
 //   - Feature levels decide what is stored, and what an older client's backup holds: level.go, backup.go.
 //
 // What needs none of this package's private names is under fsm/internal, where a release does not freeze it: the
-// containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in internal/leaseinfo.
+// containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in internal/fsm/leaseinfo.
 //
 // # Tests
 //

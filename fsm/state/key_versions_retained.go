@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item names versions: its input, its result, and while it is unfinished the partial work of its

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // Export calls each for every record the View shows, in an order that Loader takes. Each

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item has an inbox too. Each attempt reads it from the start, because it knows nothing of what earlier ones were

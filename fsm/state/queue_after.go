@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // An item may come after others, which it names by keys and patterns. It is then their follower. The board counts

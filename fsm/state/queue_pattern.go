@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A claim whose pattern covers only a part of a namespace gets a queue of its own, so it does not have

@@ -7,7 +7,7 @@ import (
 
 	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // readyQueue holds the keys of ready items. Items with the same assignee and the same rules form a section, which

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // RuleState is a rule with the number of leases that are held under it.

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // ClusterBoard names the cluster where a board is expected.

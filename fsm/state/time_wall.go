@@ -1,6 +1,6 @@
 package state
 
-import "raftboard/internal/planted"
+import "raftboard/internal/testing/planted"
 
 // WallSlackMs is how far the leader's clock may be behind wall time before wall time follows it back. Within that,
 // wall time stands still, so that ordinary skew between nodes keeps timestamps in order.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/triggerinput"
+	"raftboard/internal/fsm/triggerinput"
 )
 
 // The input of a triggered item holds a copy of what its cause says. Whoever may read the item but not the cause

@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/btree"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // View is the whole state after one entry of the log. It never changes and may be held

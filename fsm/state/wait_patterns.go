@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/leaseinfo"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // patternLine is the claims that wait for an item of one pattern.

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 var keptTable = new(table[*packed, *boardpb.Kept]) // constant: answers to idempotency keys

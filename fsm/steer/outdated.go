@@ -9,7 +9,7 @@ import (
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempts"
+	"raftboard/internal/fsm/attempts"
 )
 
 // A done or held item is outdated if it began with a result that has been sent back since. That follows from the

@@ -12,8 +12,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
-	"raftboard/internal/planted"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/testing/planted"
 )
 
 // Said is a trace with what a fold needs to know of its message.

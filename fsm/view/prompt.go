@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // Schema is a board's namespace table as text for the prompt of an agent, with the rules of

@@ -7,8 +7,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
-	"raftboard/internal/planted"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/testing/planted"
 )
 
 // View is what a worker is shown of a board.

@@ -7,7 +7,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/caller"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 )
 
 const maxIdleClients = 4096

@@ -11,7 +11,7 @@ import (
 	"raftboard/internal/gateway/mcp"
 	"raftboard/internal/gateway/problem"
 	"raftboard/internal/gateway/ui"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 )
 
 type gateway struct {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/jepsen/history"
 	wirepb "raftboard/transport/pb"
 )

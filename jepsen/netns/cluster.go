@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/workload"

@@ -3,7 +3,7 @@ package planted
 import (
 	"time"
 
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // On tells that this build can have planted bugs.

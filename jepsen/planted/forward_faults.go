@@ -2,7 +2,7 @@
 
 package planted
 
-import "raftboard/internal/planted"
+import "raftboard/internal/testing/planted"
 
 // Setting is what a test plants.
 type Setting = planted.Setting

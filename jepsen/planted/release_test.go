@@ -13,7 +13,7 @@ import (
 // traces is what a binary that can have planted bugs holds, and no other does.
 // Names of bugs are too short to look for; they stand in the code only as what Bug is asked.
 func traces() []string {
-	return []string{"raftboard/internal/planted.", "FAULT_CLOCK", "FAULT_FILE", "MUTANT"}
+	return []string{"raftboard/internal/testing/planted.", "FAULT_CLOCK", "FAULT_FILE", "MUTANT"}
 }
 
 // build makes the command the way it is released, or with the tag.
@@ -51,8 +51,8 @@ func TestTheReleaseBinaryHoldsNothingOfThePlantedBugs(t *testing.T) {
 	if !bytes.Contains(names, []byte("raftboard/node.(*Node).Propose")) {
 		t.Fatal("the symbols of the binary are not there to be looked at")
 	}
-	if bytes.Contains(names, []byte("internal/planted")) {
-		t.Error("a symbol of internal/planted is in the release binary")
+	if bytes.Contains(names, []byte("internal/testing/planted")) {
+		t.Error("a symbol of internal/testing/planted is in the release binary")
 	}
 	for _, trace := range traces() {
 		if bytes.Contains(raw, []byte(trace)) {
@@ -64,7 +64,7 @@ func TestTheReleaseBinaryHoldsNothingOfThePlantedBugs(t *testing.T) {
 func TestABinaryWithTheTagHasThePlantedBugs(t *testing.T) {
 	tagged := build(t, "faults")
 	raw, names := contents(t, tagged), symbols(t, tagged)
-	if !bytes.Contains(names, []byte("raftboard/internal/planted.(*plants)")) {
+	if !bytes.Contains(names, []byte("raftboard/internal/testing/planted.(*plants)")) {
 		t.Error("what is planted is not in the binary with the tag: the test above would prove nothing")
 	}
 	for _, trace := range traces() {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/suite"
 	"raftboard/node"

@@ -13,7 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/fsm"
 	"raftboard/internal/gateway"
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted/table"

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 const (

@@ -3,7 +3,7 @@ package certs
 import (
 	"path/filepath"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // WriteBundle writes a file that trusts only this authority. The key is not in it.

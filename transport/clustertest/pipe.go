@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // pipeBytes are in flight in one direction of a connection at most.

@@ -12,7 +12,7 @@ import (
 
 	"raftboard/deploy/localcluster"
 	"raftboard/fsm/state"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // Options of Run.

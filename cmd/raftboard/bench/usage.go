@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // usage is CPU time spent so far.

@@ -13,8 +13,8 @@ import (
 
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
 

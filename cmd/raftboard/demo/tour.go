@@ -9,7 +9,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/deploy/localcluster"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // The tour is slow enough to follow in the dashboard.

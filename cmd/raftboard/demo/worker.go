@@ -15,7 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // The times of the demo's leases.

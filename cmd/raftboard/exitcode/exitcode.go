@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
 )
 
 // The statuses. There is no common standard, so these are stable and listed.

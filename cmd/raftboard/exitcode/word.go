@@ -2,7 +2,7 @@ package exitcode
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // Word names an answer as people and scripts read it: "ok", "conflict", "stale_lease".

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
 

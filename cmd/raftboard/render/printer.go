@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/template"
 
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // Form is a way to print.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 )
 
 // Separate puts links between the named machines, in the order of links' host numbers, until the test ends.

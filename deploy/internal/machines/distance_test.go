@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"raftboard/deploy/internal/machines"
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 )
 
 func deployInSixCommands(t *testing.T, n *machines.Network) {

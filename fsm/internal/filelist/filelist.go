@@ -5,7 +5,7 @@ import (
 
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
+	"raftboard/internal/fsm/attachname"
 )
 
 // attachmentOverhead is what a reference counts for beside its name: its hash, its message and its count.

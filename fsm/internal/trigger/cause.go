@@ -6,7 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/triggerinput"
+	"raftboard/internal/fsm/triggerinput"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 )
 
 // catchUp is one step through what was there before a trigger. Every later event fires by itself, so a step takes only

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

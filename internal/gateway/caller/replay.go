@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

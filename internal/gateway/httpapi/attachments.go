@@ -7,8 +7,8 @@ import (
 	"path"
 	"strings"
 
-	"raftboard/internal/inprocess"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
-	"raftboard/internal/jsonform"
 )
 
 func batchRoutes() group {

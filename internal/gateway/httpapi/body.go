@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/strictjson"
+	"raftboard/internal/format/strictjson"
 )
 
 // maxElements bounds an array or object that is decoded into Go values, which can be a hundred

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
-	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

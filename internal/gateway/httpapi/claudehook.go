@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/jsonform"
 )
 
 func hookRoutes() group {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/jsonform"
-	"raftboard/internal/units"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/keys/stepkey"
 )
 
 // etag names a version. It includes the incarnation because a restored board reuses version numbers.

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

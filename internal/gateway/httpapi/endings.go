@@ -6,8 +6,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/jsonform"
 )
 
 // listEnded is a read. It uses POST because a URL has no room for many handles.

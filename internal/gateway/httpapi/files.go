@@ -7,8 +7,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/problem"
-	"raftboard/internal/jsonform"
 )
 
 const filesRoot = "/shared_memory"

@@ -26,7 +26,7 @@ import (
 
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/internal/gateway/httpapi"
-	"raftboard/internal/testgc"
+	"raftboard/internal/testing/testgc"
 	"raftboard/transport/clustertest"
 )
 

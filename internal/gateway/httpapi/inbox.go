@@ -6,9 +6,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/readmarks"
-	"raftboard/internal/recipient"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/messages/readmarks"
+	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )
 

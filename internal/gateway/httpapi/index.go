@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 func (a *api) indexRoutes() group {

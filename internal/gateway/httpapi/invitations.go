@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"raftboard/client"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 type invitationInput struct {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	"raftboard/transport/clustertest"

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/jsonform"
 )
 
 const (

@@ -2,8 +2,8 @@ package httpapi
 
 import (
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/jsonform"
 )
 
 func loopRoutes() group {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 func memberRoutes() group {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 	"raftboard/transport/clustertest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 )
 
 // openAPI generates the document that describes the route table.

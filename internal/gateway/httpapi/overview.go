@@ -4,9 +4,9 @@ import (
 	"cmp"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

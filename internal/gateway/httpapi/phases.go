@@ -4,8 +4,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/format/jsonform"
 )
 
 func phaseRoutes() group {

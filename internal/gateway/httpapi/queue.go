@@ -7,8 +7,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/stepkey"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/network/inprocess"
 )
 
 func listRules(q *request, in *struct {

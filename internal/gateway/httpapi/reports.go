@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/caller"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/jsonform"
 )
 
 // report is news of one attempt.

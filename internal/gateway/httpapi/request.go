@@ -11,12 +11,12 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/caller"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
-	"raftboard/internal/partway"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

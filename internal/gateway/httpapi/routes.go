@@ -3,7 +3,7 @@ package httpapi
 import (
 	"reflect"
 
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // groups is the route table.

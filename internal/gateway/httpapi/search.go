@@ -3,7 +3,7 @@ package httpapi
 import (
 	"time"
 
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

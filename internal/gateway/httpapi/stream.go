@@ -13,8 +13,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/problem"
-	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"raftboard/client"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/jsonform"
 )
 
 func toolRoutes() group {

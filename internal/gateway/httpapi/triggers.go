@@ -2,7 +2,7 @@ package httpapi
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 func triggerRoutes() group {

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/jsonform"
 )
 
 // underLease is embedded in the input of a write that a holder can make under its lease.

@@ -11,8 +11,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/network/inprocess"
 )
 
 // MaxBatch is the most items that one call claims, finishes or renews.

@@ -8,10 +8,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/planted"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/testing/planted"
 )
 
 const (

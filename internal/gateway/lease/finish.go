@@ -6,7 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 )
 
 // Heartbeat renews a lease by extendMs, or by its own duration if that is nil. It ignores the

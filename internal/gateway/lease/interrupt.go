@@ -7,8 +7,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
 )
 
 type interruptKey struct{}

@@ -10,8 +10,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/workpath"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/worker/workpath"
 )
 
 // heartbeatsAtOnce lets the heartbeats of a large grant share commits.

@@ -17,7 +17,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/keys/stepkey"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )

@@ -7,8 +7,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/logtail"
+	"raftboard/internal/fsm/logtail"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

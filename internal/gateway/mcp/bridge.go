@@ -16,8 +16,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/secrets"
-	"raftboard/internal/tokenfile"
+	"raftboard/internal/login/tokenfile"
+	"raftboard/internal/worker/secrets"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/jsonform"
 )
 
 // hookTool is what a Claude Code hook of the type mcp_tool calls. It thereby runs in the agent's own session, with its

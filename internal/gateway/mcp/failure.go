@@ -6,8 +6,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/jsonform"
 )
 
 // ServeFailure is Serve for a bridge whose settings cannot be used. It lists the tools, and each one answers with the cause.

@@ -10,7 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 )
 
 // maxGuided bounds the callers that a node remembers. One that it forgets only gets the guide again.

@@ -13,9 +13,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/system/concurrent"
 )
 
 const (

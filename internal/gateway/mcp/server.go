@@ -13,7 +13,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 )
 
 // describeWithin keeps a dead cluster from using up the ten seconds in which a host wants the tools listed.

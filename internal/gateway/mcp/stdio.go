@@ -13,7 +13,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // maxLine holds the largest value, even if every byte of it is escaped.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 func TestHintsNameRoutesAndOthersTextStaysAsItIs(t *testing.T) {

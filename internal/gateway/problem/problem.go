@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errcode"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/errors/errcode"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/format/jsonform"
 )
 
 // Write answers with a refusal, or with an outcome other than ok.

@@ -8,8 +8,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/system/concurrent"
 )
 
 // Agent is who calls a tool. If it names neither a loop nor an agent, each claim gets a loop of its

@@ -11,10 +11,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fence"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/model/tooldef"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

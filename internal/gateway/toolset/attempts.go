@@ -8,12 +8,12 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/fence"
+	"raftboard/internal/format/attempttext"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/partway"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/model/tooldef"
 )
 
 // MaxWait caps every wait, because several hosts cut a call after a minute.

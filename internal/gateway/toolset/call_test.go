@@ -13,7 +13,7 @@ import (
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 	"raftboard/transport/clustertest"
 )
 

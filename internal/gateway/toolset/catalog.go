@@ -8,7 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/model/tooldef"
 )
 
 // Effect is what a tool can do to the board.

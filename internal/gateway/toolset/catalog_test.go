@@ -11,7 +11,7 @@ import (
 
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 )
 
 func toolsOf(t *testing.T, names string) []toolset.Tool {

@@ -11,7 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 )
 
 // unattendedTTL is the default duration of a lease that nobody renews for the model. A namespace's

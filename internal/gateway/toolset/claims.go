@@ -10,9 +10,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fence"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/workpath"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/model/tooldef"
 	wirepb "raftboard/transport/pb"
 )
 

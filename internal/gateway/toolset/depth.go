@@ -7,8 +7,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
 )
 
 // A circle of triggers ends only if each write inherits the depth of the item that its writer works on. The board infers

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
+	"raftboard/internal/format/attempttext"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/stepkey"
+	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/model/modeltext"
 )
 
 func finishTool() Tool {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/model/tooldef"
 )
 
 // The schemas are written by hand: those inferred from Go types allow null, which some models' APIs reject.

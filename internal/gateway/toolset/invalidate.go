@@ -9,8 +9,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/network/inprocess"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"raftboard/client"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/landnote"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

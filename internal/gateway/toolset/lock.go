@@ -11,7 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/workpath"
+	"raftboard/internal/worker/workpath"
 )
 
 func lockTool() Tool {

@@ -10,10 +10,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fence"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/readmarks"
-	"raftboard/internal/recipient"
+	"raftboard/internal/messages/readmarks"
+	"raftboard/internal/messages/recipient"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/fence"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

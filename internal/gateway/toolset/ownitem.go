@@ -8,9 +8,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/system/concurrent"
 )
 
 // nextStep ends the answer to an agent that has ended a lease.

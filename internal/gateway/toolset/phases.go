@@ -9,10 +9,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fence"
+	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

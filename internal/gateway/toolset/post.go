@@ -13,9 +13,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/inprocess"
-	"raftboard/internal/keyset"
+	"raftboard/internal/keys/keyset"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

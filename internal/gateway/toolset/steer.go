@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/inprocess"
+	"raftboard/internal/network/inprocess"
 )
 
 func steerTool() Tool {

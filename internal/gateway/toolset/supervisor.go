@@ -9,9 +9,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fence"
-	"raftboard/internal/modeltext"
-	"raftboard/internal/tooldef"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/model/tooldef"
 	wirepb "raftboard/transport/pb"
 )
 

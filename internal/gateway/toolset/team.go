@@ -9,9 +9,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/fence"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/model/fence"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/internal/wan"
+	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted/table"

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport/internal/blob"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"raftboard/internal/units"
+	"raftboard/internal/format/units"
 	"raftboard/transport/internal/blob"
 )
 

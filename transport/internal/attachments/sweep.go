@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 const (

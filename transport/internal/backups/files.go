@@ -16,7 +16,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 const (

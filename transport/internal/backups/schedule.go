@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"raftboard/fsm"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

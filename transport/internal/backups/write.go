@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"raftboard/fsm"
-	"raftboard/internal/platform"
-	"raftboard/internal/units"
+	"raftboard/internal/format/units"
+	"raftboard/internal/system/platform"
 )
 
 // stepBytes are written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log

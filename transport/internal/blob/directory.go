@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"raftboard/internal/platform"
-	"raftboard/internal/units"
+	"raftboard/internal/format/units"
+	"raftboard/internal/system/platform"
 )
 
 // largeBytes is the size from which a new object leaves the page cache, where it would displace the node's log.

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

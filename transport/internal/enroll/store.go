@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 	"raftboard/transport/certs"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/peer"
 	wirepb "raftboard/transport/pb"

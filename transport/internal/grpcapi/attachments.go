@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

@@ -9,7 +9,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/peer"

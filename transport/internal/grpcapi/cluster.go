@@ -18,7 +18,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/member"

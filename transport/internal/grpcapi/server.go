@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/refusal"

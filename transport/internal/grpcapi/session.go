@@ -19,8 +19,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/testing/planted"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/query"

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/service"
 	"raftboard/transport/internal/watch"

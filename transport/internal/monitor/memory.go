@@ -7,7 +7,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/units"
+	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
 

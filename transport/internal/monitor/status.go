@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/backups"

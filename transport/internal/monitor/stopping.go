@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
-	"raftboard/internal/transfer"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/wire"

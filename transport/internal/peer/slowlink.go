@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 )
 
 // slowForward is how long a forwarded command may take before it counts as a transfer.

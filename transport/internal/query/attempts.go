@@ -9,8 +9,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attemptreads"
-	"raftboard/internal/logtail"
+	"raftboard/internal/fsm/attemptreads"
+	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
 

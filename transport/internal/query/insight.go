@@ -7,7 +7,7 @@ import (
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,9 +8,9 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attemptreads"
-	"raftboard/internal/hint"
-	"raftboard/internal/logtail"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/attemptreads"
+	"raftboard/internal/fsm/logtail"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

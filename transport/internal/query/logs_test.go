@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/logtail"
+	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
 

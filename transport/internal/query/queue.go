@@ -6,7 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,7 +7,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/triggerinput"
+	"raftboard/internal/fsm/triggerinput"
 )
 
 // A record is what a search ranks. One of the first three fields is set, and holds until the walk goes on.

@@ -3,7 +3,7 @@ package query
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/inbox"
+	"raftboard/internal/fsm/inbox"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

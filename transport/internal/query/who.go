@@ -7,7 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/attemptreads"
+	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

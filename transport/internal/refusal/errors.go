@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

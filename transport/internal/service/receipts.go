@@ -11,8 +11,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/triggerinput"
+	"raftboard/internal/fsm/triggerinput"
+	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

@@ -1,7 +1,7 @@
 package service
 
 import (
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	"raftboard/node"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/logtail"
+	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // withBBR lets a connection change to BBR when losses hold back what this node sends. Only the sender's choice counts,

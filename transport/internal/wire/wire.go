@@ -23,7 +23,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/limits"
 	wirepb "raftboard/transport/pb"

@@ -16,7 +16,7 @@ from ._config import File
 from ._errors import Error
 from ._records import Attachment
 
-# As in internal/attachname.
+# As in internal/fsm/attachname.
 MAX_FILES = 1000
 MAX_NAME_BYTES = 512
 NEEDS_DIR = "needs"

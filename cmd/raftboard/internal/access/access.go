@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
 )
 
 type app struct {

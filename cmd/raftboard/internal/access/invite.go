@@ -18,11 +18,11 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/hint"
-	"raftboard/internal/invite"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/profile"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/login/invite"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport"
 )
 

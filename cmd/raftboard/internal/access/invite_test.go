@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
 	"raftboard/transport/certs"
 )
 

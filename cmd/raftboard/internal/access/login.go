@@ -18,9 +18,9 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/invite"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/profile"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/login/invite"
+	"raftboard/internal/login/profile"
 )
 
 func (a *app) loginCommand() *cobra.Command {

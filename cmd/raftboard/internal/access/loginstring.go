@@ -4,7 +4,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 )
 
 const loginVariable = "RAFTBOARD_LOGIN"

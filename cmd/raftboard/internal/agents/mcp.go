@@ -16,7 +16,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/mcp"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 )
 
 // mcpOptions are the flags that the bridge and its configuration share.

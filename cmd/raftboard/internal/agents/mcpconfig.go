@@ -15,9 +15,9 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
-	"raftboard/internal/hint"
-	"raftboard/internal/profile"
-	"raftboard/internal/workpath"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/worker/workpath"
 )
 
 type mcpConfigOptions struct {

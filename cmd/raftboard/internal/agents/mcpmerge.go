@@ -13,9 +13,9 @@ import (
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/hint"
-	"raftboard/internal/profile"
-	"raftboard/internal/workpath"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/worker/workpath"
 )
 
 func (a *app) mergeMCPConfig(ctx context.Context, host mcpconfig.Host, server mcpconfig.Server, o mcpConfigOptions, fileGiven bool) (err error) {

@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
 )
 
 // useTool runs a model's call, and adds the news to the answer.

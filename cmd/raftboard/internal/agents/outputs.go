@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
 )
 
 // outputs uploads the files in RAFTBOARD_OUT for bb_finish. Hosts cut a call after about a minute, so an upload

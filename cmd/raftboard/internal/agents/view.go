@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/view"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,7 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // backlogCheck finds what the board would refuse in the middle of a backlog.

@@ -24,7 +24,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 func (a *app) postFromUsage() string { return a.console.Hint("{post-from $template}", "claims/{id}") }

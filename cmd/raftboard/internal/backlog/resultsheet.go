@@ -13,8 +13,8 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/landnote"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

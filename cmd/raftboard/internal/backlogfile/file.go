@@ -7,7 +7,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/spool"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keyset"
+	"raftboard/internal/keys/keyset"
 )
 
 // File has one item for each row that is to be posted, in the file's order. It keeps many items on disk, so it must be closed.

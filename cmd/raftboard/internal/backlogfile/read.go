@@ -12,7 +12,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/keyset"
+	"raftboard/internal/keys/keyset"
 )
 
 // Options say how to read a file. Only Key is required.

@@ -11,7 +11,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 const saveAsCSVHint = "if you trust the workbook, save the sheet as CSV"

@@ -16,9 +16,9 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/units"
 )
 
 type app struct {

@@ -10,7 +10,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // namespaceSetting is a number of a namespace that `board settings` changes without a schema file.

@@ -11,8 +11,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/view"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/model/modeltext"
 )
 
 func (a *app) agentPromptCommand() *cobra.Command {

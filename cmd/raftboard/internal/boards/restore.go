@@ -19,7 +19,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

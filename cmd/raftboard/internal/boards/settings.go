@@ -9,9 +9,9 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/units"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 )
 
 func allLimits() []jsonform.Limit { return append(jsonform.Limits(), jsonform.AttachmentLimits()...) }

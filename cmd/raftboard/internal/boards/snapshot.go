@@ -15,7 +15,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 	"raftboard/node"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/system/concurrent"
 )
 
 // impliedNameVariable repeats RAFTBOARD_AS if that only tells a command whose credential it has. Such a name is

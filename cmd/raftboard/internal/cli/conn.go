@@ -14,7 +14,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/egress"
+	"raftboard/internal/network/egress"
 	wirepb "raftboard/transport/pb"
 )
 

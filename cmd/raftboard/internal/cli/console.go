@@ -18,8 +18,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/invite"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/login/invite"
 )
 
 // Console is a command's input and output: answers go to Out, and warnings and hints to Stderr.

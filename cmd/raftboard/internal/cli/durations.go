@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"raftboard/internal/units"
+	"raftboard/internal/format/units"
 )
 
 // roundUpDurations turns a duration flag below one millisecond into one millisecond, keeping its sign.

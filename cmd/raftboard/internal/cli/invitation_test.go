@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 )
 
 func TestAPasteIsReadToItsEndAndNoFurther(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 )
 
 // A note waits briefly for the leader, and then for what any node has. The command itself reports a cluster that does not answer.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/hint"
-	"raftboard/internal/profile"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/login/profile"
 )
 
 // login says what a command took from a profile.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
 )
 
 // owner is the profile that has this file, or nil. Flags and variables can name a profile's files too, as they do for a child.

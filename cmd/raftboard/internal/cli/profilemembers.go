@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/system/concurrent"
 )
 
 const (

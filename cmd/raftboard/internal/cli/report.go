@@ -13,11 +13,11 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/hint"
-	"raftboard/internal/invite"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
-	"raftboard/internal/partway"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/errors/partway"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/login/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/tokenfile"
+	"raftboard/internal/login/tokenfile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 )

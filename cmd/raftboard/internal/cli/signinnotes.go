@@ -8,7 +8,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
 	"raftboard/transport/certs"
 )
 

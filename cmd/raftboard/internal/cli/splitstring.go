@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/invite"
+	"raftboard/internal/login/invite"
 )
 
 // constant: the beginning of a join or login string, and a word that may be a later piece of one.

@@ -7,7 +7,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/workerlimit"
+	"raftboard/internal/worker/workerlimit"
 )
 
 // ReleaseParksVariable is "false" in a command of work whose attempt limit is for failures only.

@@ -18,7 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/hint"
+	"raftboard/internal/errors/hint"
 	"raftboard/transport/certs"
 )
 

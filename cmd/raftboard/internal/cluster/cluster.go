@@ -13,9 +13,9 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/release"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/release"
 	wirepb "raftboard/transport/pb"
 )
 

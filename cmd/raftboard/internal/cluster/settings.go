@@ -13,8 +13,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/units"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,7 +10,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,8 +13,8 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/jsonform"
 )
 
 func (a *app) txnCommand() *cobra.Command {

@@ -20,8 +20,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/platform"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/system/platform"
 )
 
 // errEnough ends a stream that has shown what was asked for.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"raftboard/internal/workpath"
+	"raftboard/internal/worker/workpath"
 )
 
 // locate follows links to a file. It finds none that is missing, or outside every work tree.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // NoDir stands for a directory that a command does not have. Every use of it fails, whereas an empty variable would

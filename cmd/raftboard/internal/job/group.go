@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // killAfter is how long the processes of a command may take to end after SIGTERM.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // GuardArg is the only argument of a guard process. A program that gets it must call RunGuard.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.

@@ -3,7 +3,7 @@ package job
 import (
 	"sync"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // reaper removes the ended orphans that this process inherits as the first process of a container. They would

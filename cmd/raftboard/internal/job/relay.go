@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"raftboard/internal/concurrent"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
 )
 
 // relayFlushTime is flushTime for a Relay. It is short, because later output is missing only from the log.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // ErrNotStarted marks a command that did not run at all, which is not the item's fault.

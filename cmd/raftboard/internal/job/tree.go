@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 // markVariable has a new value for each command. It is all that links a daemon to the command that started it.

@@ -14,9 +14,9 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/landnote"
-	"raftboard/internal/planted"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/testing/planted"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,7 +9,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/landnote"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

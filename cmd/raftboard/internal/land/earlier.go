@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/landnote"
-	"raftboard/internal/modeltext"
+	"raftboard/internal/model/modeltext"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

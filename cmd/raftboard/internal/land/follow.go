@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // view is the board's tip, and the remote as it was a moment later.

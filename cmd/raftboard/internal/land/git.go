@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
 )
 
 // git says where and how to run the git program.

@@ -11,9 +11,9 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/landnote"
-	"raftboard/internal/planted"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/testing/planted"
+	"raftboard/internal/worker/landnote"
 )
 
 // The worker looks into these two failures after it has left the line.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/internal/landnote"
-	"raftboard/internal/planted"
+	"raftboard/internal/testing/planted"
+	"raftboard/internal/worker/landnote"
 )
 
 // A note names so many files, in so many bytes of JSON.

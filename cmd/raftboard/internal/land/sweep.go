@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/landnote"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

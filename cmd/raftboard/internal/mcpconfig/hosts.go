@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/egress"
+	"raftboard/internal/network/egress"
 )
 
 const (

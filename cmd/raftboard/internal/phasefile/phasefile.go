@@ -10,7 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // The fields of phase export that describe a board's state. Parse skips them.

@@ -16,7 +16,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 const phaseFormHint = "raftboard phase define --help shows the form"

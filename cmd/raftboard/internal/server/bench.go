@@ -16,7 +16,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/profile"
+	"raftboard/internal/login/profile"
 )
 
 func (a *app) benchCommand() *cobra.Command {

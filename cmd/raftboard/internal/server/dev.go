@@ -12,9 +12,9 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/hint"
-	"raftboard/internal/profile"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/login/profile"
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/hint"
-	"raftboard/internal/invite"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/login/invite"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 )

@@ -23,7 +23,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/sdnotify"
 	"raftboard/internal/gateway"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 	"raftboard/node/tracefile"
 	"raftboard/transport"

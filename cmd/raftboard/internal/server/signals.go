@@ -14,7 +14,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
 

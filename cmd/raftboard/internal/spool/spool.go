@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 const pageBytes = 64 << 10

@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachname"
+	"raftboard/internal/fsm/attachname"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -15,8 +15,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/units"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
 

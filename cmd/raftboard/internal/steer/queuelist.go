@@ -14,9 +14,9 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/units"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
 

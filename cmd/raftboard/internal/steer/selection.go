@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 const whoMay = `You may change the items that you posted, and an orchestrator or an operator may change any. A pattern

@@ -13,7 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -14,8 +14,8 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/workpath"
+	"raftboard/internal/worker/workpath"
 )
 
 // A path need not exist, so a mistake cannot be refused. It gets a note if it names nothing, while another reading of it does.

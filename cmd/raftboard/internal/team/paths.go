@@ -16,7 +16,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/workpath"
+	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

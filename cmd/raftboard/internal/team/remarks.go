@@ -7,8 +7,8 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/readmarks"
-	"raftboard/internal/recipient"
+	"raftboard/internal/messages/readmarks"
+	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )
 

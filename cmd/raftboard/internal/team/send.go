@@ -14,8 +14,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/readmarks"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/messages/readmarks"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/workpath"
+	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -12,8 +12,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/workpath"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

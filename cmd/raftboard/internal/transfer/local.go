@@ -18,8 +18,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachfile"
-	"raftboard/internal/attachname"
+	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/worker/attachfile"
 )
 
 // File is a file of this machine, with the name that it gets on the board.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/attachname"
+	"raftboard/internal/fsm/attachname"
 )
 
 func TestFindSkipsRepeatsAndStopsAtTheLimit(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachfile"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/attachfile"
 )
 
 // Uploader sends files a few at a time, in the order in which they were added, and each of them once.

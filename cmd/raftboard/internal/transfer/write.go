@@ -9,8 +9,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attachfile"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/attachfile"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/strictjson"
+	"raftboard/internal/format/strictjson"
 )
 
 // Explain returns a better refusal than a parser's for a JSON document that is empty or has a common

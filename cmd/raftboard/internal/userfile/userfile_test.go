@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 func writing(text string) func(io.Writer) error {

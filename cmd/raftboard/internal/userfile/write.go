@@ -10,7 +10,7 @@ import (
 	"os"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/platform"
+	"raftboard/internal/system/platform"
 )
 
 const nameHint = "give another file name"

@@ -15,8 +15,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
+	"raftboard/internal/system/concurrent"
 )
 
 // subdirOf names the directories of an item within those of its batch. A key would not do, because one can lie below another.

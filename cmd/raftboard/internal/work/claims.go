@@ -18,10 +18,10 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/jsonform"
-	"raftboard/internal/landnote"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

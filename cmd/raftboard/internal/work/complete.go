@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errcode"
+	"raftboard/internal/errors/errcode"
 )
 
 // complete attaches the files of the paths to the result. A job that completes its own item also attaches its

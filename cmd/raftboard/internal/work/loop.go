@@ -12,8 +12,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/concurrent"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/system/concurrent"
 )
 
 // defaultLease is what a claim without --ttl will get, as far as it can be told; it sizes the loop only.

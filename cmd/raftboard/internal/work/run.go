@@ -18,7 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/errors/nextstep"
 )
 
 type runFlags struct {

@@ -16,8 +16,8 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/attempttext"
-	"raftboard/internal/concurrent"
+	"raftboard/internal/format/attempttext"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -22,7 +22,7 @@ import (
 	"raftboard/cmd/raftboard/internal/land"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/format/jsonform"
 )
 
 // logEvery is how often progress, or the same kind of warning, gets a line in a log.

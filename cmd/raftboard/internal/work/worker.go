@@ -20,7 +20,7 @@ import (
 	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/transfer"
+	"raftboard/internal/network/transfer"
 )
 
 const (

@@ -1,0 +1,178 @@
+package attempttext
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/units"
+	wirepb "raftboard/transport/pb"
+)
+
+// Where is "gpu-2 (pid 4711, slot 0)", or "" for an unknown process.
+func Where(p *boardpb.Process) string {
+	var details []string
+	if p.GetPid() > 0 {
+		details = append(details, fmt.Sprint("pid ", p.Pid))
+	}
+	if p != nil && p.Slot != nil {
+		details = append(details, fmt.Sprint("slot ", *p.Slot))
+	}
+	if len(details) == 0 {
+		return p.GetHost()
+	}
+	return fmt.Sprintf("%s (%s)", cmp.Or(p.Host, "an unknown host"), strings.Join(details, ", "))
+}
+
+// Counts is "cost=0.3 tokens=1200".
+func Counts(counts []*boardpb.Count) string {
+	var parts []string
+	for _, c := range counts {
+		digits := 12 // hides the error of adding up fractions
+		if c.Value >= 1e12 {
+			digits = 21
+		}
+		parts = append(parts, c.Name+"="+strconv.FormatFloat(c.Value, 'g', digits, 64))
+	}
+	return strings.Join(parts, " ")
+}
+
+// Name is "attempt 2", or the generation if the number is not known.
+func Name(a *wirepb.AttemptRow) string {
+	if a.Attempt == 0 {
+		return fmt.Sprint("generation ", a.Generation)
+	}
+	return fmt.Sprint("attempt ", a.Attempt)
+}
+
+// Runs tells whether an attempt has not ended.
+func Runs(a *wirepb.AttemptRow) bool { return a.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED }
+
+// Course says where an attempt ran, for how long, and how it ended.
+func Course(a *wirepb.AttemptRow) string {
+	text, where := Name(a)+labelled(" by ", a.Worker), labelled(" on ", Where(a.Process))
+	if Runs(a) {
+		text += where + " has run for " + span(a.RanMs)
+		if a.QuietMs != nil {
+			text += ", and last printed " + span(*a.QuietMs) + " ago"
+		}
+		return text
+	}
+	if text += where + " ended"; a.BeganWallMs > 0 {
+		text += " after " + span(a.RanMs)
+	}
+	cause := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(a.EndedBy.String(), "ENDED_BY_")), "_", " ")
+	if a.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(a.Reason, "stopped by ") { // see board.Redo
+		cause = "requeued"
+	}
+	return text + ": " + cause + labelled(": ", brief(a.Reason))
+}
+
+// Progress is what a job has said of itself, or "".
+func Progress(a *wirepb.AttemptRow) string {
+	return Join(labelled("progress: ", a.GetProgress()), Counts(a.GetCounts()))
+}
+
+// Latest is the progress and the last line of an attempt, or "".
+func Latest(a *wirepb.AttemptRow) string {
+	if strings.HasSuffix(strings.TrimSpace(a.GetReason()), a.GetLastLine()) { // Course has it already
+		return Progress(a)
+	}
+	return Join(Progress(a), labelled("last line: ", a.GetLastLine()))
+}
+
+// BackingOff explains a process that backs off.
+func BackingOff(p *wirepb.ProcessRow) string {
+	text := fmt.Sprintf("backs off after %d failures in a row, and gets one item at a time until it completes one", p.Failures)
+	if p.ProbeInMs > 0 {
+		text += "; the next in " + span(max(p.ProbeInMs, 1000))
+	}
+	return text + labelled("; it last failed ", p.LastErrorKey) + labelled(": ", brief(p.LastError))
+}
+
+// Shown returns the attempt whose log an answer has, or nil.
+func Shown(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
+	for _, a := range log.GetAttempts() {
+		if a.Generation == log.Generation {
+			return a
+		}
+	}
+	return nil
+}
+
+// LastToPrint returns the newest attempt before the shown one that has a log, or nil.
+func LastToPrint(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
+	for _, a := range log.Attempts {
+		if a.Generation < log.Generation && a.LastLine != "" {
+			return a
+		}
+	}
+	return nil
+}
+
+// Caveats says in what ways a log is not simply what its attempt printed.
+func Caveats(a *wirepb.AttemptRow) (notes []string) {
+	if a.SharesKey != "" && a.LogGone {
+		notes = append(notes, "its batch's log is gone: either "+a.SharesKey+", which stored it, was removed, or the board needed the room")
+	} else if a.SharesKey != "" {
+		notes = append(notes, "it shares one log with its batch, which is shown to those who may read "+a.SharesKey)
+	}
+	if a.StdoutIsResult {
+		notes = append(notes, "its standard output became the result, so the log leaves that out")
+	}
+	if a.Rejected {
+		notes = append(notes, "a hook rejected a part of its log")
+	}
+	if a.LogGone && a.SharesKey == "" {
+		notes = append(notes, "if it had a log, the board has dropped that to make room for newer ones")
+	}
+	return notes
+}
+
+// Silence explains an empty log that has no caveats.
+func Silence(a *wirepb.AttemptRow) string {
+	switch {
+	case a.PrintedBytes > 0:
+		return "it has printed " + units.Size(a.PrintedBytes) + ", of which the board has no text"
+	case a.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED:
+		return "it printed nothing besides any result, or its worker sends no logs"
+	}
+	return "it has printed nothing, or its worker sends no logs"
+}
+
+// Gap names what is missing before a piece.
+func Gap(p *wirepb.LogPiece) string {
+	stream := "error"
+	if p.Stdout {
+		stream = "output"
+	}
+	return fmt.Sprintf("[%s of standard %s dropped]", units.Size(p.Dropped), stream)
+}
+
+// Join puts semicolons between the parts that are not empty.
+func Join(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+}
+
+func labelled(label, text string) string {
+	if text == "" {
+		return ""
+	}
+	return label + text
+}
+
+// brief puts a reason on one line. A long one keeps both ends, since it begins with the exit status and ends with the cause.
+func brief(reason string) string {
+	const head, tail = 50, 150
+	runes := []rune(strings.Join(strings.Fields(reason), " "))
+	if len(runes) <= head+tail {
+		return string(runes)
+	}
+	return string(runes[:head]) + " … " + string(runes[len(runes)-tail:])
+}
+
+func span(ms int64) string { return (time.Duration(ms) * time.Millisecond).Round(time.Second).String() }

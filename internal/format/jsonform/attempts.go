@@ -1,0 +1,110 @@
+package jsonform
+
+import (
+	"encoding/base64"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
+	wirepb "raftboard/transport/pb"
+)
+
+// Sums has a member for each number that jobs have counted.
+func Sums(counts []*boardpb.Count) (o Object) {
+	for _, count := range counts {
+		o.Add(count.Name, count.Value)
+	}
+	return o
+}
+
+// Process says where the holder of a loop runs. It is nil for nil.
+func Process(p *boardpb.Process) Object {
+	if p == nil {
+		return nil
+	}
+	o := Obj("host", p.Host, "pid", p.Pid)
+	if p.Slot != nil {
+		o.Add("slot", *p.Slot)
+	}
+	o.AddSet("worker_id", p.WorkerId)
+	o.AddSet("pattern", p.Pattern)
+	o.AddSet("backs_off_alone", p.BacksOffAlone)
+	return o
+}
+
+func processRow(row *wirepb.ProcessRow) Object {
+	o := Obj("process", Process(row.Process), "failures", row.Failures, "backing_off", row.BackingOff)
+	o.AddSet("probe_in_ms", row.ProbeInMs)
+	o.AddSet("last_error_key", row.LastErrorKey)
+	o.AddSet("last_error", row.LastError)
+	return o
+}
+
+// Attempt describes one attempt at an item. It is nil for nil.
+func Attempt(row *wirepb.AttemptRow) Object {
+	if row == nil {
+		return nil
+	}
+	o := Obj("key", row.Key, "generation", row.Generation)
+	o.AddSet("attempt", row.Attempt)
+	o.Add("worker", row.Worker)
+	o.AddSet("process", Process(row.Process))
+	o.AddSet("began_wall_ms", row.BeganWallMs)
+	o.Add("ran_ms", row.RanMs)
+	if row.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
+		o.Add("ended_by", EnumWord(row.EndedBy.String(), "ENDED_BY_"))
+	}
+	o.AddSet("reason", row.Reason)
+	if row.QuietMs != nil {
+		o.Add("quiet_ms", *row.QuietMs)
+	}
+	o.AddSet("last_line", row.LastLine)
+	o.AddSet("progress", row.Progress)
+	o.AddSet("progress_wall_ms", row.ProgressWallMs)
+	o.AddSet("counts", Sums(row.Counts))
+	o.AddSet("printed_bytes", row.PrintedBytes)
+	o.AddSet("stdout_is_result", row.StdoutIsResult)
+	o.AddSet("log_gone", row.LogGone)
+	o.AddSet("rejected", row.Rejected)
+	o.AddSet("shares_key", row.SharesKey)
+	return o
+}
+
+// landing says what became of the files that an attempt changed. It is nil for nil.
+func landing(l *wirepb.Landing) Object {
+	if l == nil {
+		return nil
+	}
+	o := Obj("stage", l.Stage, "branch", l.Branch, "generation", l.Generation, "since", Time(l.SinceWallMs))
+	o.AddSet("commit", l.Commit)
+	o.AddSet("files", l.Files)
+	o.AddSet("files_changed", l.FilesChanged)
+	o.AddSet("problem", l.Problem)
+	o.AddSet("ref", l.Ref)
+	o.AddSet("only_on", l.OnlyOn)
+	o.AddSet("command", attempttext.ShowSaved(l))
+	return o
+}
+
+// Logs is the attempts at an item, and the output of one of them.
+func Logs(rev uint64, key string, a *wirepb.LogsAnswer) Object {
+	return Obj("rev", rev, "key", key, "status", a.GetStatus().Word(), "attempts", Each(a.GetAttempts(), Attempt), "sums", Sums(a.GetSums()),
+		"generation", a.GetGeneration(), "pieces", Each(a.GetPieces(), LogPiece), "next_stdout", a.GetNextStdout(),
+		"next_stderr", a.GetNextStderr(), "more", a.GetMore(), "logs_off", a.GetLogsOff())
+}
+
+// LogPiece is output of one stream. That of a raw read has its data in base64, and an empty text.
+func LogPiece(piece *wirepb.LogPiece) Object {
+	o := Obj("stdout", piece.Stdout, "text", piece.Text)
+	o.AddSet("data", base64.StdEncoding.EncodeToString(piece.Data))
+	o.AddSet("dropped", piece.Dropped)
+	return o
+}
+
+// Runs is a page of the runs of nested keys.
+func Runs(rev uint64, a *wirepb.RunsAnswer) Object {
+	o := Obj("rev", rev, "runs", Each(a.GetRuns(), func(run *wirepb.RunRow) Object {
+		return Obj("counts", Counts(run.Counts), "sums", Sums(run.Sums))
+	}))
+	o.AddSet("next", a.GetNext())
+	return o
+}

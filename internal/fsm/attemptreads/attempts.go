@@ -1,0 +1,81 @@
+package attemptreads
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
+)
+
+// Attempt is one that an item lists.
+type Attempt struct {
+	Grant   *boardpb.Previous   // without EndedBy while it runs
+	Log     *boardpb.AttemptLog // never nil
+	LogGone bool                // if it had one, the board has dropped it
+	Counts  []*boardpb.Count
+}
+
+// AttemptsOf lists the attempts at an item, the newest first.
+func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
+	var item *boardpb.ItemCounts
+	if p, why := state.ParsePattern(l.GetKey()); why == "" {
+		b.ItemCounts(p, func(v *boardpb.ItemCounts) { item = v })
+	}
+	for _, p := range attempts.Listed(l) {
+		a := Attempt{Grant: p, Log: b.AttemptLog(l.Key, p.Generation)}
+		if a.Log == nil {
+			a.Log, a.LogGone = attempts.Derived(b, l, p), cmp.Or(p.EndedWallMs, l.AcquiredWallMs) <= b.AttemptLog("", 0).GetWallMs()
+		}
+		for _, counted := range item.GetAttempts() {
+			if counted.Generation == p.Generation {
+				a.Counts = sums{}.add(item, counted).list()
+			}
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+// Jobs may make up names without end, and a page of runs must fit into a message. No count can be named like omittedCounts.
+const maxSumNames, omittedCounts = 64, "(omitted)"
+
+// SumsOf adds up the counts of all attempts at the items of a pattern, by name. The first 64 names that it meets get
+// their whole sums, and "(omitted)" says how many counts have other names.
+func SumsOf(b *state.Board, pattern string) []*boardpb.Count {
+	all := sums{}
+	if p, why := state.ParsePattern(pattern); why == "" {
+		b.ItemCounts(p, func(item *boardpb.ItemCounts) { all.add(item, item.Attempts...) })
+	}
+	return all.list()
+}
+
+// sums has for each name the sum and the rounding error of its additions.
+type sums map[string][2]float64
+
+func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) sums {
+	for _, a := range counted {
+		for i, n := range a.Values {
+			name := item.Names[i]
+			if _, known := s[name]; !known && len(s) >= maxSumNames {
+				name, n = omittedCounts, 1
+			}
+			was := s[name]
+			sum := was[0] + n
+			s[name] = [2]float64{sum, was[1] + (max(was[0], n) - sum + min(was[0], n))}
+		}
+	}
+	return s
+}
+
+// list rounds to the digits that a float has, so that 0.1 and 0.2 make 0.3.
+func (s sums) list() (out []*boardpb.Count) {
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		sum, _ := strconv.ParseFloat(strconv.FormatFloat(s[name][0]+s[name][1], 'g', 15, 64), 64)
+		out = append(out, &boardpb.Count{Name: name, Value: sum})
+	}
+	return out
+}

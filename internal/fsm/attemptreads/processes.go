@@ -1,0 +1,70 @@
+package attemptreads
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+const processesPerName = 100
+
+// Process is one that has active loops.
+type Process struct {
+	Place                   *boardpb.Process // without a slot
+	Failures                uint32
+	BackingOff              bool
+	ProbeInMs               int64
+	LastErrorKey, LastError string
+}
+
+// ProcessesOf lists the processes of each name, but for workers that take no item of a pattern. "" is all items.
+// Those that back off come first.
+func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
+	type identity struct {
+		name, host, worker string
+		pid                uint32
+	}
+	items, _ := board.ItemPattern(b, cmp.Or(pattern, "**"))
+	byName, seen, crew := map[string][]Process{}, map[identity]bool{}, attempts.Crew{Board: b}
+	b.LatestLoops(func(l *boardpb.Loop) {
+		id := identity{l.Principal, l.Process.GetHost(), l.Process.GetWorkerId(), l.Process.GetPid()}
+		if l.Process == nil || l.State != boardpb.LoopState_LOOP_STATE_ACTIVE || seen[id] || id.worker != "" && !attempts.WorksOn(l, items) {
+			return
+		}
+		seen[id] = true
+		streak := b.FailureStreak(l)
+		p := Process{Place: proto.CloneOf(l.Process), Failures: streak.GetFailures()}
+		p.Place.Slot = nil
+		p.BackingOff, p.ProbeInMs = crew.BackOff(l)
+		if keys := streak.GetKeys(); len(keys) > 0 && items.Match(keys[len(keys)-1]) {
+			p.LastErrorKey = keys[len(keys)-1]
+			for _, attempt := range b.Lease(p.LastErrorKey).GetPrevious() {
+				if attempt.Loop == streak.Loop && attempt.EndedTMs == streak.TMs {
+					p.LastError = leaseinfo.ReasonOf(attempt)
+				}
+			}
+		}
+		byName[l.Principal] = append(byName[l.Principal], p)
+	})
+	for name, list := range byName {
+		slices.SortFunc(list, func(a, b Process) int {
+			return cmp.Or(cmp.Compare(b.urgency(), a.urgency()), cmp.Compare(a.Place.Host, b.Place.Host), cmp.Compare(a.Place.Pid, b.Place.Pid))
+		})
+		byName[name] = list[:min(len(list), processesPerName)]
+	}
+	return byName
+}
+
+func (p Process) urgency() uint32 {
+	if p.BackingOff {
+		return p.Failures
+	}
+	return 0
+}

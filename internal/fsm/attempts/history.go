@@ -1,0 +1,71 @@
+package attempts
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
+type Board interface {
+	T() int64
+	Lease(key string) *boardpb.Lease
+	Loop(id string) *boardpb.Loop
+	AttemptLog(key string, generation uint64) *boardpb.AttemptLog
+	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
+	Workers(each func(*boardpb.Loop))
+}
+
+// Listed returns the attempts that a lease lists, the newest first. The one that runs has no EndedBy.
+func Listed(l *boardpb.Lease) []*boardpb.Previous {
+	if l.GetState() != boardpb.LeaseState_LEASE_STATE_HELD {
+		return l.GetPrevious()
+	}
+	return append([]*boardpb.Previous{{Owner: l.Owner, Loop: l.Loop, Generation: l.Generation}}, l.Previous...)
+}
+
+// Derived makes the record of an attempt that has none from what its lease and its loop still say.
+func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog {
+	log := &boardpb.AttemptLog{Key: l.Key, Generation: p.Generation, Number: numberOf(l, p.Generation), Process: b.Loop(p.Loop).GetProcess(),
+		Ended: p.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED}
+	if p.Generation == l.Generation {
+		log.BeganWallMs = l.AcquiredWallMs
+	}
+	return log
+}
+
+// used is how many attempts count against the item's limit.
+func used(l *boardpb.Lease) uint32 { return l.Attempts - min(l.EarlierAttempts, l.Attempts) }
+
+// numberOf counts back from the newest attempt. It returns 0 from a release on, which may or may not have counted.
+func numberOf(l *boardpb.Lease, generation uint64) uint32 {
+	n := used(l)
+	for _, p := range Listed(l) {
+		switch {
+		case n == 0 || p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED:
+			return 0
+		case p.Generation == generation:
+			return n
+		}
+		n--
+	}
+	return 0
+}
+
+// Outdates tells whether a done or held item, which needs l or comes after it, began with a result that does not stand.
+// goesBack says that the present result of l is about to be sent back.
+func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && !goesBack && !leaseinfo.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
+		return false
+	}
+	if !isAfter {
+		return state.IsPrerequisite(l, user)
+	}
+	// It may have begun before l was posted, or while that was parked.
+	for _, p := range l.Previous {
+		if !leaseinfo.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
+			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
+		}
+	}
+	return len(l.Previous) == state.MaxPrevious // the attempt that it saw is no longer listed
+}

@@ -1,0 +1,136 @@
+package attempts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/logtail"
+)
+
+// Store takes a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
+func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
+	l := x.Lease(o.Key)
+	p := Find(l, o.Generation)
+	switch {
+	case p == nil:
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Message: fmt.Sprintf("%s lists no attempt with generation %d", o.Key, o.Generation),
+			Hint: "stop reporting on it"}
+	case p.Owner != state.Principal(x.Command().Actor):
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Message: fmt.Sprintf("generation %d of %s is an attempt of %s", o.Generation, o.Key, p.Owner),
+			Hint: "report under the name that claimed the item"}
+	}
+	log := changedLog(x, l, p)
+	addOutput(x, log, o)
+	if o.StdoutIsResult && p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED {
+		log.StdoutIsResult = true
+	}
+	if log.StdoutIsResult {
+		log.Output = slices.Clone(logtail.Stream(log.Output, false))
+	}
+	if o.Progress != nil && *o.Progress != log.Progress {
+		log.Progress, log.ProgressWallMs = *o.Progress, x.Wall()
+	}
+	if o.SharesKey != "" || len(o.Output) > 0 { // output of its own ends the sharing
+		log.SharesKey, log.SharesGeneration = o.SharesKey, o.SharesGeneration
+	}
+	log.Last, log.Rejected = log.Last || o.Last, log.Rejected || o.Rejected
+	x.PutAttemptLog(log)
+	return storeCounts(x, l, o)
+}
+
+// Find returns the attempt of a generation if the lease lists it, or nil.
+func Find(l *boardpb.Lease, generation uint64) *boardpb.Previous {
+	for _, p := range Listed(l) {
+		if p.Generation == generation {
+			return p
+		}
+	}
+	return nil
+}
+
+// changedLog returns the record of an attempt for this commit to change.
+func changedLog(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog {
+	log := proto.CloneOf(x.AttemptLog(l.Key, p.Generation))
+	if log == nil {
+		log = Derived(x, l, p)
+	}
+	log.WallMs = x.Wall()
+	return log
+}
+
+func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) {
+	var fresh []*boardpb.Output
+	for _, piece := range o.Output {
+		printed := &log.StderrBytes
+		if piece.GetStdout() {
+			printed = &log.StdoutBytes
+		}
+		if logtail.End(piece) > *printed {
+			fresh = append(fresh, logtail.From(piece, *printed))
+			*printed, log.PrintedWallMs = logtail.End(piece), max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
+		}
+	}
+	if len(fresh) > 0 && x.Settings().GetKeepLogs() {
+		log.Output = logtail.Append(log.Output, fresh...)
+	}
+}
+
+func storeCounts(x *state.Txn, l *boardpb.Lease, o *boardpb.AttemptReport) *boardpb.Result {
+	if len(o.Counts) == 0 {
+		return nil
+	}
+	old := x.ItemCounts(o.Key)
+	item := &boardpb.ItemCounts{Key: o.Key, Names: slices.Clone(old.GetNames())}
+	for _, c := range o.Counts {
+		if !slices.Contains(item.Names, c.Name) {
+			item.Names = append(item.Names, c.Name)
+		}
+	}
+	if len(item.Names) > boardpb.MaxCountNames {
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Got: uint64(len(item.Names)), Limit: boardpb.MaxCountNames,
+			Message: fmt.Sprintf("counts: %s would have %d names, and an item has at most %d", o.Key, len(item.Names), boardpb.MaxCountNames),
+			Hint:    "use the names that it has: " + strings.Join(old.GetNames(), ", ")}
+	}
+	for _, a := range old.GetAttempts() {
+		values := valuesOf(item, Find(l, a.Generation).GetGeneration())
+		for i, n := range a.Values {
+			values[i] += n
+		}
+	}
+	values := valuesOf(item, o.Generation)
+	for _, c := range o.Counts {
+		values[slices.Index(item.Names, c.Name)] = c.Value
+	}
+	x.PutItemCounts(item)
+	return nil
+}
+
+// valuesOf returns the counts of a generation, which it adds if need be.
+func valuesOf(item *boardpb.ItemCounts, generation uint64) []float64 {
+	at, found := slices.BinarySearchFunc(item.Attempts, generation, func(a *boardpb.AttemptCounts, g uint64) int { return cmp.Compare(a.Generation, g) })
+	if !found {
+		item.Attempts = slices.Insert(item.Attempts, at, &boardpb.AttemptCounts{Generation: generation, Values: make([]float64, len(item.Names))})
+	}
+	return item.Attempts[at].Values
+}
+
+// RiderOf is the report that came with a command. Its sender took the command for the end of the attempt, but the
+// log of one that is still under review goes on.
+func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
+	rider := c.WithReport
+	for i, a := range rider.Attempts {
+		if a.GetLast() && s.UnderReview(c.Board, a.Key, a.Generation) {
+			if rider == c.WithReport {
+				rider = proto.CloneOf(rider)
+			}
+			rider.Attempts[i].Last = false
+		}
+	}
+	return rider
+}

@@ -1,0 +1,211 @@
+package inbox
+
+import (
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/testing/planted"
+)
+
+// lateSessionMs is how long after a message to all a session may begin and still get it. Sessions make up new names,
+// and each would otherwise get every such message that was ever sent.
+const lateSessionMs = 60 * 60 * 1000
+
+// Query has the fields of transcript.InboxQuery, which explains them and converts to it.
+type Query struct {
+	Name      string
+	After     *uint64
+	ReadAhead *[]uint64
+	Limit     uint32
+	AnswersTo uint64
+	Questions bool
+	Loop      string
+	Job       *boardpb.AttemptRef
+	HeldBy    string
+	AfterHeld *uint64
+}
+
+// A Reader is an inbox as one session or job sees it. It joins the messages to several addresses.
+type Reader struct {
+	Job      *boardpb.AttemptRef   // nil unless it reads as a job
+	Held     []*boardpb.AttemptRef // the other attempts whose positions it reads from
+	Position uint64                // as the board has stored it
+	After    uint64                // where it begins
+	Ahead    []uint64              // what it leaves out behind that
+
+	b       *state.Board
+	sources []source
+}
+
+type source struct {
+	address state.Address
+	after   uint64
+	ahead   []uint64
+	recent  func(*boardpb.Message) bool // if set, it begins behind the newest message that is not
+	takes   func(*boardpb.Posted) bool
+}
+
+func (s source) has(p *boardpb.Posted) bool {
+	return !slices.Contains(s.ahead, p.Message.Sequence) && s.takes(p)
+}
+
+// NewReader finds out whose inbox a query means. An attempt that the name has not made counts as none,
+// because a job's variables also reach its commands under other names and on other boards.
+func NewReader(b *state.Board, q Query) *Reader {
+	r := &Reader{b: b}
+	var held []*boardpb.Lease
+	job, loop := q.Job, b.Loop(q.HeldBy)
+	ofWorker := job == nil && loop.GetProcess().GetWorkerId() != ""
+	if loop.GetPrincipal() == q.Name && (ofWorker || b.HasItemMessages()) {
+		if held = heldItems(b, loop); ofWorker && len(held) > 0 {
+			job = &boardpb.AttemptRef{Key: held[0].Key}
+		}
+	}
+	if job != nil && b.AtLevel(state.Level4) {
+		l := b.Lease(job.Key)
+		if generation := cmp.Or(job.Generation, l.GetGeneration()); leaseinfo.OwnerOfAttempt(l, generation) == q.Name {
+			if r.Job = (&boardpb.AttemptRef{Key: job.Key, Generation: generation}); generation == l.Generation {
+				r.addJob(q, l, held)
+			}
+			return r
+		}
+	}
+	r.addSession(q, held)
+	return r
+}
+
+func heldItems(b *state.Board, loop *boardpb.Loop) (items []*boardpb.Lease) {
+	left := loop.Holds
+	b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, "", func(key string, l *boardpb.Lease) bool {
+		if l.Loop == loop.Id {
+			if left--; l.Posted {
+				items = append(items, b.Lease(key))
+			}
+		}
+		return left > 0
+	})
+	return items
+}
+
+func (r *Reader) begin(q Query, position uint64, ahead []uint64) {
+	r.Position, r.After, r.Ahead = position, position, ahead
+	if q.After != nil {
+		r.After, r.Ahead = *q.After, *cmp.Or(q.ReadAhead, new([]uint64))
+	} else if planted.Bug("M59") && position > 0 {
+		r.After++
+	}
+}
+
+// notFrom leaves out what the latest attempt at an item has sent itself.
+func notFrom(l *boardpb.Lease) func(*boardpb.Posted) bool {
+	return func(p *boardpb.Posted) bool {
+		return p.Message.FromItem.GetKey() != l.Key || !leaseinfo.SentSinceGrant(l, p.Message)
+	}
+}
+
+func (r *Reader) addJob(q Query, l *boardpb.Lease, batch []*boardpb.Lease) {
+	at := r.b.AttemptPosition(l)
+	r.begin(q, at.GetSequence(), at.GetPresentAbove())
+	recent, fromOthers := func(m *boardpb.Message) bool { return leaseinfo.SentSinceGrant(l, m) }, notFrom(l)
+	r.sources = []source{{state.AddressOfAll, r.After, r.Ahead, recent, fromOthers},
+		{state.AddressOfName(q.Name), r.After, r.Ahead, recent, func(p *boardpb.Posted) bool {
+			// A reply is for whoever asked. If the board knows the asker's item, it comes by that address.
+			asked := r.b.Message(p.Message.Parent).GetMessage()
+			return fromOthers(p) && (asked.GetAuthor().GetId() != q.Name ||
+				asked.FromItem == nil && recent(asked) && (asked.Loop == "" || asked.Loop == l.Loop))
+		}}}
+	for _, item := range append(batch, l) {
+		r.sources = append(r.sources, source{state.AddressOfItem(leaseinfo.RefOfItem(item)), r.After, r.Ahead, nil, fromOthers})
+	}
+}
+
+func (r *Reader) addSession(q Query, held []*boardpb.Lease) {
+	b := r.b
+	position, _ := b.ReadPositions(q.Name)
+	r.begin(q, position, b.ReadAhead(q.Name))
+	all := source{state.AddressOfAll, r.After, r.Ahead, nil, func(p *boardpb.Posted) bool {
+		return p.Message.Author.GetId() != q.Name || p.Message.Loop != cmp.Or(q.Loop, q.HeldBy)
+	}}
+	if loop := b.Loop(q.Loop); loop != nil {
+		all.recent = func(m *boardpb.Message) bool { return m.WallMs >= loop.OpenedWallMs-lateSessionMs }
+	}
+	r.sources = []source{all, {state.AddressOfName(q.Name), r.After, r.Ahead, nil, func(p *boardpb.Posted) bool { return IsForSession(b, p, q.Name, q.Loop) }}}
+	for _, l := range held {
+		at := b.AttemptPosition(l)
+		s := source{state.AddressOfItem(leaseinfo.RefOfItem(l)), at.GetSequence(), at.GetPresentAbove(), nil, notFrom(l)}
+		if q.AfterHeld != nil {
+			s.after, s.ahead = *q.AfterHeld, nil
+		}
+		if len(r.Held) < leaseinfo.MaxMarkedAttempts && r.next(s, s.after) != nil { // the others come once these are read
+			r.sources, r.Held = append(r.sources, s), append(r.Held, &boardpb.AttemptRef{Key: l.Key, Generation: l.Generation})
+		}
+	}
+}
+
+func (r *Reader) next(s source, after uint64) *boardpb.Posted {
+	p := r.b.NextMessageTo(s.address, after)
+	for p != nil && !s.has(p) {
+		p = r.b.NextMessageTo(s.address, p.Message.Sequence)
+	}
+	return p
+}
+
+func (r *Reader) first(s source) *boardpb.Posted {
+	if s.recent != nil {
+		r.b.NewestMessagesTo(s.address, func(p *boardpb.Posted) bool {
+			if !s.recent(p.Message) {
+				s.after = max(s.after, p.Message.Sequence)
+			}
+			return p.Message.Sequence > s.after
+		})
+	}
+	return r.next(s, s.after)
+}
+
+// Each calls each for the messages, the oldest first, and once for one that has several of the addresses.
+func (r *Reader) Each(each func(*boardpb.Posted) bool) {
+	heads := make([]*boardpb.Posted, len(r.sources))
+	for i, s := range r.sources {
+		heads[i] = r.first(s)
+	}
+	for {
+		var oldest *boardpb.Posted
+		for _, p := range heads {
+			if p != nil && (oldest == nil || p.Message.Sequence < oldest.Message.Sequence) {
+				oldest = p
+			}
+		}
+		if oldest == nil || !each(oldest) {
+			return
+		}
+		for i, p := range heads {
+			if p.GetMessage().GetSequence() == oldest.Message.Sequence {
+				heads[i] = r.next(r.sources[i], p.Message.Sequence)
+			}
+		}
+	}
+}
+
+// AnyAfterRev tells whether one of the messages came after a rev. It looks at no older ones.
+func (r *Reader) AnyAfterRev(rev uint64) bool {
+	return slices.ContainsFunc(r.sources, func(s source) (found bool) {
+		r.b.NewestMessagesTo(s.address, func(p *boardpb.Posted) bool {
+			isNew := p.Message.Rev > rev && p.Message.Sequence > s.after && (s.recent == nil || s.recent(p.Message))
+			found = isNew && s.has(p)
+			return isNew && !found
+		})
+		return found
+	})
+}
+
+// IsForSession leaves out what a loop has sent, and the replies that another living loop of its name will read.
+func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
+	if loop == "" || p.Message.Loop == loop {
+		return loop == ""
+	}
+	parent := b.Message(p.Message.Parent).GetMessage()
+	return parent.GetAuthor().GetId() != name || parent.Loop == loop || b.Loop(parent.Loop).GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE
+}

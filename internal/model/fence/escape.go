@@ -1,0 +1,148 @@
+package fence
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"raftboard/internal/testing/planted"
+)
+
+// fenceTags are the names of the tags between which a server shows what others wrote, on
+// whatever surface.
+func fenceTags() []string {
+	return []string{"board_view", "peer_file", "peer_listing", "peer_message"}
+}
+
+// JSON renders a JSON document on one line: no white space between tokens, and in
+// its strings no character that steers a terminal, hides or reorders text (each becomes the
+// escape that JSON has for it, so the value is the same), and no text that looks like a
+// fence (its "<" becomes "&lt;"). Stored bytes are not changed.
+func JSON(value []byte) string { return harmless(value, document) }
+
+// Line does the same to text that is no JSON document.
+func Line(s string) string { return harmless([]byte(s), oneLine) }
+
+// Lines does the same to text whose line breaks are kept.
+func Lines(s string) string { return harmless([]byte(s), manyLines) }
+
+// File does the same to the text of a file, and keeps its tabs too.
+func File(s string) string { return harmless([]byte(s), fileText) }
+
+// form is what kind of text is made harmless.
+type form int
+
+const (
+	document form = iota // JSON
+	oneLine
+	manyLines
+	fileText // with its tabs
+)
+
+// keeps tells the control characters that a form shows as they are.
+func (f form) keeps(r rune) bool {
+	return r == '\n' && (f == manyLines || f == fileText) || r == '\t' && f == fileText
+}
+
+func harmless(value []byte, as form) string {
+	if planted.Bug("M29") { // the bug: text of others is shown as it is stored
+		return string(value)
+	}
+	out := renderer{tags: fenceTags()}
+	out.b.Grow(len(value) + len(value)/8)
+	inString, escaped := false, false
+	for i := 0; i < len(value); {
+		r, size := utf8.DecodeRune(value[i:])
+		switch {
+		case as == document && !inString && (r == ' ' || r == '\t' || r == '\n' || r == '\r'):
+		case isLess(r) && out.opensFence(value[i+size:]):
+			out.b.WriteString("&lt;")
+		case invisible(r) && !as.keeps(r):
+			out.escape(r)
+		default:
+			out.b.Write(value[i : i+size])
+		}
+		switch {
+		case escaped:
+			escaped = false
+		case inString && r == '\\':
+			escaped = true
+		case r == '"':
+			inString = !inString
+		}
+		i += size
+	}
+	return out.b.String()
+}
+
+type renderer struct {
+	b    strings.Builder
+	tags []string
+}
+
+// escape writes a character as JSON's escape of it.
+func (o *renderer) escape(r rune) {
+	if r > 0xffff {
+		r -= 0x10000
+		fmt.Fprintf(&o.b, `\u%04x\u%04x`, 0xd800+(r>>10), 0xdc00+(r&0x3ff))
+		return
+	}
+	fmt.Fprintf(&o.b, `\u%04x`, r)
+}
+
+// isLess tells the "<" and what a reader may take for one.
+func isLess(r rune) bool {
+	switch r {
+	case '<', 0xff1c, 0xfe64, 0x2039, 0x2329, 0x3008, 0x27e8, 0x276e, 0x276c, 0x2c2, 0x1438, 0x227a:
+		return true
+	}
+	return false
+}
+
+// opensFence tells whether what follows a "<" makes it a tag of a fence, opening or
+// closing, whatever its case, with white space and unseen characters left out of account.
+func (o *renderer) opensFence(rest []byte) bool {
+	var name [16]byte
+	n := 0
+	for i := 0; i < len(rest) && n < len(name); {
+		r, size := utf8.DecodeRune(rest[i:])
+		i += size
+		switch {
+		case invisible(r) || unicode.IsSpace(r) || n == 0 && (r == '/' || r == '\\'):
+			continue
+		case r == '_' || 'a' <= r && r <= 'z':
+			name[n] = byte(r)
+		case 'A' <= r && r <= 'Z':
+			name[n] = byte(r) + 'a' - 'A'
+		default:
+			return o.isFence(string(name[:n]))
+		}
+		n++
+	}
+	return o.isFence(string(name[:n]))
+}
+
+func (o *renderer) isFence(name string) bool {
+	for _, tag := range o.tags {
+		if strings.HasPrefix(name, tag) {
+			return true
+		}
+	}
+	return false
+}
+
+// invisible tells the characters that are not sent as they are: controls, line and
+// paragraph separators, everything of the category "format" (directions, joiners, tags),
+// private and unassigned ones, blanks that pass for letters, and variation selectors but
+// those that emoji use.
+func invisible(r rune) bool {
+	switch {
+	case r < 0x7f:
+		return r < 0x20
+	case r == 0x34f, r == 0x115f, r == 0x1160, r == 0x2800, r == 0x3164, r == 0xffa0,
+		0x180b <= r && r <= 0x180f, r >= 0xe0000:
+		return true
+	}
+	return !unicode.IsGraphic(r)
+}

@@ -1,0 +1,49 @@
+package modeltext
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/model/fence"
+)
+
+// keyTable lists namespaces within so many bytes. It gives up purposes before it gives up namespaces,
+// both from the end, and says so. The text in rest tells where to find what is missing.
+func keyTable(namespaces []*boardpb.Namespace, room int, rest string) string {
+	const heading = "Keys (* is one part):\n"
+	lines := make([]string, len(namespaces))
+	size, note := len(heading), ""
+	for i, ns := range namespaces {
+		lines[i] = strings.TrimSuffix(ns.GetPattern()+" ("+howWritten(ns)+") "+fence.Line(ns.GetPurpose()), " ") + "\n"
+		size += len(lines[i])
+	}
+	for i := len(lines) - 1; i >= 0 && size+len(note) > room; i-- {
+		short := namespaces[i].GetPattern() + " (" + howWritten(namespaces[i]) + ")\n"
+		size, lines[i] = size-len(lines[i])+len(short), short
+		note = "Some purposes are left out" + rest + ".\n"
+	}
+	for len(lines) > 0 && size+len(note) > room {
+		size, lines = size-len(lines[len(lines)-1]), lines[:len(lines)-1]
+		note = fmt.Sprintf("Purposes and %d more patterns are left out%s.\n", len(namespaces)-len(lines), rest)
+	}
+	return heading + strings.Join(lines, "") + note
+}
+
+func howWritten(ns *boardpb.Namespace) string {
+	writer := strings.TrimPrefix(ns.GetWriter(), "role:")
+	switch ns.GetMode() {
+	case boardpb.Mode_MODE_APPEND:
+		return "append"
+	case boardpb.Mode_MODE_OWNED:
+		return "first * is you"
+	case boardpb.Mode_MODE_LEASED:
+		return strings.TrimSuffix("claim; posted by "+writer, "; posted by ")
+	case boardpb.Mode_MODE_SINGLE:
+		return "by " + writer
+	case boardpb.Mode_MODE_ONCE:
+		return "once, by " + cmp.Or(writer, "anyone")
+	}
+	return "versioned"
+}

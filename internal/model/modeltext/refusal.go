@@ -1,0 +1,94 @@
+package modeltext
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/model/fence"
+)
+
+// Call is the tool call that was refused.
+type Call struct {
+	Tool        string
+	Face        Face
+	WithoutLoop bool                 // it was refused because the host gave it no loop
+	Namespaces  []*boardpb.Namespace // to list in the answer; optional
+}
+
+// Outcome is the name of a result's code or outcome, as a model sees it.
+func Outcome(r *boardpb.Result) string {
+	switch {
+	case r.GetCode() != boardpb.Code_CODE_UNSPECIFIED:
+		return strings.ToLower(strings.TrimPrefix(r.GetCode().String(), "CODE_"))
+	case r.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT && r.GetFile() == nil:
+		return "version_conflict"
+	}
+	return strings.ToLower(strings.TrimPrefix(r.GetOutcome().String(), "OUTCOME_"))
+}
+
+// Refusal words any result but ok for a model. It ends with the tool to call next. Only the status
+// line that ends every answer about files comes after that.
+func Refusal(call Call, r *boardpb.Result) string {
+	message, foreign := r.GetMessage(), r.GetReason()
+	switch {
+	case r.GetField() == "hook" && r.GetCode() == boardpb.Code_CODE_FORBIDDEN: // a hook may quote a file
+		message, foreign = "the operator's rules do not allow it", r.GetMessage()
+	case len(r.GetOverlap()) > 0, r.GetField() == "expected" && len(r.GetMissing()) > 0,
+		r.GetCode() == boardpb.Code_CODE_LIMIT_SCHEMA && r.GetKey() != "": // agents name the keys of a phase freely
+		message, foreign = r.GetKey()+" was not changed", r.GetMessage()
+	}
+	text := strings.TrimSuffix(Outcome(r)+": "+fence.Line(message), ": ") + "."
+	var details string
+	if foreign != "" {
+		details = Fence(foreign) + "\n"
+	}
+	if len(call.Namespaces) > 0 {
+		details += keyTable(call.Namespaces, MaxPrompt, "")
+	}
+	if details == "" {
+		text += " "
+	} else {
+		text += "\n" + details
+	}
+	text += call.advice(r)
+	if file := r.GetFile(); file.GetStatus() != nil {
+		text += "\n" + file.GetText()[strings.LastIndexByte(file.GetText(), '\n')+1:]
+	}
+	return text
+}
+
+// advice is the next step, within the tools that this model has.
+func (c Call) advice(r *boardpb.Result) string {
+	lacksTool := false
+	wordTool := func(tool string) string {
+		lacksTool = lacksTool || c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish", "bb_steer"}, tool)
+		if command, ofFiles := strings.CutPrefix(tool, "mem_"); ofFiles && c.Tool == MemoryTool {
+			return MemoryTool + " (command " + command + ")"
+		}
+		return tool
+	}
+	advice := nextstep.Of(nextstep.Call{Verb: c.Tool}, r).Tool(wordTool)
+	switch {
+	case c.WithoutLoop:
+		return "Your host runs this tool without a loop, so trying again cannot help. Tell your user; to change a file, call " +
+			wordTool("mem_str_replace") + " or " + wordTool("mem_append")
+	case lacksTool:
+		return withoutClaimTools(r) + ". To find another key, call bb_list"
+	}
+	return advice
+}
+
+// withoutClaimTools explains a refusal about an item to a model whose host makes the claims.
+func withoutClaimTools(r *boardpb.Result) string {
+	switch field, ended := r.GetField(), r.GetYourLease().GetCause(); {
+	case field == boardpb.FieldCancelled, ended == boardpb.EndedBy_ENDED_BY_CANCELLED, r.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		return "The item was cancelled, so do no more work on it"
+	case ended == boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		return "Your attempt ran out of time, so do no more work on it"
+	case field == boardpb.FieldAssigned:
+		return "Leave it to the name that it is assigned to"
+	}
+	return "Only its holder writes it, with the generation that the host got with the claim"
+}

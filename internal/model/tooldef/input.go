@@ -1,0 +1,224 @@
+package tooldef
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"raftboard/internal/format/strictjson"
+)
+
+// largestWhole is the largest whole number that every JSON library reads exactly.
+const largestWhole = 1<<53 - 1
+
+// schema is the part of JSON Schema that Decode checks. It leaves the length and syntax of a text to the board,
+// whose refusal is more exact.
+type schema struct {
+	Type, Description             string
+	Enum                          []string
+	Minimum, Maximum              *float64
+	MinLength, MinItems, MaxItems int
+	Items                         *schema
+	Properties                    map[string]*schema
+	Required                      []string
+}
+
+// parseSchema panics on a broken schema, which is a mistake in a tool's definition.
+func parseSchema(text []byte) *schema {
+	var s schema
+	if err := json.Unmarshal(text, &s); err != nil {
+		panic(err)
+	}
+	return &s
+}
+
+// Decode checks a model's input against a tool's schema, and stores it in a struct. It also accepts what has only
+// one meaning, such as "5" for 5, one value for a list, and a blank for an argument that cannot be blank.
+// The error is a sentence for the model.
+func Decode(schemaText, input []byte, into any) error {
+	var raw json.RawMessage
+	switch err := json.Unmarshal(input, &raw); {
+	case !utf8.Valid(input): // decoding would put other characters in its place
+		return errors.New("the input is not UTF-8")
+	case err != nil:
+		return errors.New("the input is no JSON object: " + err.Error())
+	case strictjson.HasLoneSurrogate(input):
+		return errors.New("the input contains half of a surrogate pair")
+	case string(raw) == "null":
+		raw = []byte("{}")
+	}
+	exact, err := parseSchema(schemaText).convert("", raw)
+	if err == nil {
+		err = json.Unmarshal(exact, into)
+	}
+	if err != nil {
+		return errors.New("the input does not fit the tool's schema: " + strictjson.Describe(err))
+	}
+	return nil
+}
+
+// Blank reports a value that a model sends for an argument which it must fill in and does not need.
+func Blank(raw json.RawMessage) bool {
+	var value any
+	return json.Unmarshal(raw, &value) != nil || blank(value)
+}
+
+func blank(value any) bool {
+	switch v := value.(type) {
+	case []any:
+		return !slices.ContainsFunc(v, func(item any) bool { return !blank(item) })
+	case map[string]any:
+		return len(v) == 0
+	}
+	return value == nil || value == "" || value == "0" || value == 0.0 || value == false
+}
+
+// convert returns a value in the type of its schema. The name is that of the argument, or "" for the whole input.
+func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, error) {
+	var text string
+	isText := raw[0] == '"' && json.Unmarshal(raw, &text) == nil
+	inner := []byte(strings.TrimSpace(text))
+	if isText && s.Type != "string" && json.Valid(inner) && !strictjson.HasLoneSurrogate(inner) && kindOf(inner) == s.Type {
+		raw, isText = inner, false
+	}
+	switch kind := kindOf(raw); {
+	case s.Type == "string" && isText:
+		return s.convertText(name, text, raw)
+	case s.Type == "string" && kind == "number":
+		return s.convertText(name, string(raw), []byte(`"`+string(raw)+`"`))
+	case (s.Type == "integer" || s.Type == "number") && kind == "number":
+		return s.convertNumber(name, string(raw))
+	case (s.Type == "integer" || s.Type == "number") && isText:
+		return s.convertNumber(name, string(inner))
+	case s.Type == "boolean" && isText && (bytes.EqualFold(inner, []byte("true")) || bytes.EqualFold(inner, []byte("false"))):
+		return bytes.ToLower(inner), nil
+	case s.Type == "array" && kind == "array":
+		return s.convertList(name, raw)
+	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ", \t\n"): // these may or may not part two items
+		return s.convertList(name, slices.Concat([]byte("["), raw, []byte("]")))
+	case s.Type == "object" && kind == "object" && s.Properties != nil:
+		return s.convertObject(name, raw)
+	case s.Type == kind:
+		return raw, nil
+	default:
+		wanted := map[string]string{"string": "a string", "integer": "a whole number", "number": "a number",
+			"boolean": "true or false", "array": "an array", "object": "an object"}
+		return nil, fmt.Errorf("%s has a JSON %s in place of %s", cmp.Or(name, "it"), kind, wanted[s.Type])
+	}
+}
+
+func kindOf(raw []byte) string {
+	return cmp.Or(map[byte]string{'"': "string", '[': "array", '{': "object", 't': "boolean", 'f': "boolean", 'n': "null"}[raw[0]], "number")
+}
+
+func (s *schema) convertText(name, text string, raw json.RawMessage) (json.RawMessage, error) {
+	switch word := strings.ToLower(strings.TrimSpace(text)); {
+	case slices.Contains(s.Enum, word):
+		return json.Marshal(word)
+	case s.Enum != nil:
+		return nil, fmt.Errorf("%s is %.64q, and must be one of %s", name, text, strings.Join(s.Enum, ", "))
+	case text == "" && s.MinLength > 0:
+		return nil, fmt.Errorf("%s is empty", name)
+	}
+	return raw, nil
+}
+
+func (s *schema) convertNumber(name, text string) (json.RawMessage, error) {
+	var n float64
+	if text == "null" || json.Unmarshal([]byte(text), &n) != nil {
+		d, err := time.ParseDuration(text)
+		if n = d.Seconds(); err != nil || !strings.Contains(s.Description, "seconds") {
+			return nil, fmt.Errorf("%s is %.64q, and must be a number", name, text)
+		}
+	}
+	plain := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
+	switch {
+	case s.Minimum != nil && n < *s.Minimum:
+		return nil, fmt.Errorf("%s is %.64s, and must be at least %s", name, text, plain(*s.Minimum))
+	case s.Maximum != nil && n > *s.Maximum:
+		return nil, fmt.Errorf("%s is %.64s, and must be at most %s", name, text, plain(*s.Maximum))
+	case s.Type == "integer" && (n != math.Trunc(n) || math.Abs(n) > largestWhole):
+		return nil, fmt.Errorf("%s is %.64s, and must be a whole number up to %d", name, text, int64(largestWhole))
+	case n == 0: // also -0, which no unsigned field takes
+		return []byte("0"), nil
+	}
+	return []byte(plain(n)), nil
+}
+
+func (s *schema) convertList(name string, raw json.RawMessage) (json.RawMessage, error) {
+	var items []json.RawMessage
+	if err := json.Unmarshal(raw, &items); err != nil {
+		return nil, err
+	}
+	switch n := len(items); {
+	case n < s.MinItems:
+		return nil, fmt.Errorf("%s needs at least %d items, and has %d", name, s.MinItems, n)
+	case n > s.MaxItems && s.MaxItems > 0:
+		return nil, fmt.Errorf("%s takes at most %d items, and has %d", name, s.MaxItems, n)
+	}
+	exact := make([][]byte, len(items))
+	for i, item := range items {
+		var err error
+		if exact[i], err = s.Items.convert(fmt.Sprintf("%s[%d]", name, i), item); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Concat([]byte("["), bytes.Join(exact, []byte(",")), []byte("]")), nil
+}
+
+// isFiller reports a blank that says nothing as the value of this schema. converted is nil if the value does not fit.
+func (s *schema) isFiller(value, converted json.RawMessage) bool {
+	switch {
+	case converted == nil && s.Type == "string" && s.Enum == nil: // false or [] may well be a result
+		return string(value) == `""`
+	case converted == nil:
+		return Blank(value)
+	}
+	// A list of blanks, such as [""], is a filler even if it fits. But "0" may be a key.
+	return s.Type == "array" && string(converted) != "[]" && Blank(converted) && !bytes.Contains(converted, []byte(`"0"`))
+}
+
+// convertObject joins the members itself, because json.Marshal would respell the data that a model stores.
+func (s *schema) convertObject(name string, raw json.RawMessage) (json.RawMessage, error) {
+	var given map[string]json.RawMessage
+	if err := json.Unmarshal(raw, &given); err != nil {
+		return nil, err
+	}
+	prefix := strings.TrimPrefix(name+".", ".")
+	exact := map[string][]byte{}
+	for _, spelled := range slices.Sorted(maps.Keys(given)) {
+		field, value := strings.ToLower(spelled), given[spelled]
+		property := s.Properties[field]
+		switch {
+		case string(value) == "null", field == "wait_for_previous": // Gemini CLI adds this one, to order its own calls
+			continue
+		case property == nil:
+			return nil, fmt.Errorf("unknown field %.64q; the fields are %s", prefix+spelled, strings.Join(slices.Sorted(maps.Keys(s.Properties)), ", "))
+		case exact[field] != nil:
+			return nil, fmt.Errorf("%s is given twice", prefix+field)
+		}
+		converted, err := property.convert(prefix+field, value)
+		if !slices.Contains(s.Required, field) && property.isFiller(value, converted) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		exact[field] = slices.Concat([]byte(`"`+field+`":`), converted)
+	}
+	for _, field := range s.Required {
+		if exact[field] == nil {
+			return nil, fmt.Errorf("%s is missing", prefix+field)
+		}
+	}
+	return slices.Concat([]byte("{"), bytes.Join(slices.Collect(maps.Values(exact)), []byte(",")), []byte("}")), nil
+}

@@ -1,0 +1,277 @@
+package joblog
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/logtail"
+)
+
+// Log is what one attempt has to tell. It is safe for concurrent use.
+type Log struct {
+	r          *Reporter
+	owner      any
+	key        string
+	generation uint64
+
+	mu sync.Mutex
+	output
+	printedAt time.Time
+	cause     string
+	unkept    string // a cause that waits for the board to say whether it keeps output
+	ended     bool
+	offered   bool // the board may have some of the output
+	lastSent  bool
+	behindAt  uint64 // the bytes printed when a report last had no room for all; 0: the last one had
+
+	fromStdout, completed bool // with both, the board has standard output as the result
+
+	// The details are sent whole, and the board keeps those that arrive last.
+	progress   *string
+	counts     map[string]float64
+	shares     *Log
+	details    uint64 // counts their changes
+	newDetails bool
+
+	changes, delivered uint64
+	waitsSince         time.Time // zero unless the reporter lists it
+	riding             int       // commands in flight that end the attempt
+	refusal            *boardpb.Result
+}
+
+// changed is called with l.mu held.
+func (l *Log) changed() {
+	if l.changes++; l.waitsSince.IsZero() {
+		l.waitsSince = time.Now()
+		l.r.add(l)
+	}
+}
+
+func (l *Log) detailsChanged() {
+	l.details, l.newDetails = l.details+1, true
+	l.changed()
+}
+
+// Print adds output.
+func (l *Log) Print(stdout bool, p []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.print(stdout, p)
+}
+
+func (l *Log) print(stdout bool, p []byte) {
+	if len(p) == 0 {
+		return
+	}
+	l.write(stdout, p)
+	l.printedAt, l.ended, l.shares = time.Now(), false, nil
+	l.changed()
+}
+
+// Explain adds a line with the cause of the attempt's end, unless its readers see that cause already.
+func (l *Log) Explain(cause string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cause == cause {
+		return
+	}
+	line := "raftboard: " + l.key + ": " + cause + "\n"
+	if l.cause = cause; l.shares != nil {
+		line = "raftboard: the output of this batch is in the log of " + l.shares.key + "\n" + line
+	} else if l.stdout.midLine || l.stderr.midLine {
+		line = "\n" + line
+	}
+	l.print(false, []byte(line))
+}
+
+// Keep puts a cause in front of the progress, which every board stores. If the cause is logged too, that
+// happens only on a board that keeps no output.
+func (l *Log) Keep(cause string, logged bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.unkept = cause; !logged {
+		l.settleCause(true)
+	}
+	l.detailsChanged()
+}
+
+// settleCause tells whether it has changed the progress. It is called with l.mu held.
+func (l *Log) settleCause(logsOff bool) bool {
+	text := l.unkept
+	if l.unkept = ""; text == "" || !logsOff || l.progress != nil && strings.HasPrefix(*l.progress, text) {
+		return false
+	}
+	if l.progress != nil {
+		text += "; " + *l.progress
+	}
+	l.progress = new(strings.ToValidUTF8(text[:min(len(text), boardpb.MaxProgressBytes)], ""))
+	l.detailsChanged()
+	return true
+}
+
+// Progress sets the text, unless it is empty, and the given counts. It changes nothing if there would be too many names.
+func (l *Log) Progress(text string, counts map[string]float64) (fits bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := map[string]float64{}
+	maps.Copy(all, l.counts)
+	if maps.Copy(all, counts); len(all) > boardpb.MaxCountNames {
+		return false
+	}
+	if l.counts = all; text != "" {
+		l.progress = &text
+	}
+	l.detailsChanged()
+	return true
+}
+
+// Refusal is the board's refusal of the latest report, or nil.
+func (l *Log) Refusal() *boardpb.Result {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refusal
+}
+
+// Share has readers see the log of another attempt of the batch, unless this one has its own.
+func (l *Log) Share(other *Log) {
+	other.mu.Lock()
+	cause := other.cause
+	other.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.printed() {
+		return
+	}
+	if l.cause = cause; l.shares != other {
+		l.shares = other
+		l.detailsChanged()
+	}
+}
+
+// Copy is Share for an attempt whose log must outlast the other.
+func (l *Log) Copy(other *Log) {
+	list := l.r.link.Secrets()
+	other.mu.Lock()
+	other.mask(list, false)
+	out, at, progress := other.output, other.printedAt, other.progress
+	other.mu.Unlock()
+	out.turns, out.stdout.raw, out.stderr.raw, out.stdout.sent, out.stderr.sent = nil, nil, nil, 0, 0
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.printed() {
+		return
+	}
+	if l.output, l.printedAt, l.shares = out, at, nil; l.progress == nil {
+		l.progress = progress
+	}
+	l.detailsChanged()
+}
+
+// ResultIsStdout says whether a completion makes standard output needless.
+func (l *Log) ResultIsStdout(is bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.fromStdout = is
+}
+
+// End says that the job has stopped. Should it print again, that is sent all the same.
+func (l *Log) End() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.end()
+}
+
+func (l *Log) end() {
+	if !l.ended {
+		l.ended = true
+		l.changed()
+	}
+}
+
+// parcel is one report on its way.
+type parcel struct {
+	log              *Log
+	report           *boardpb.AttemptReport // nil if there is nothing to tell
+	changes, details uint64
+	partial          bool
+}
+
+// pack makes a report with at most room bytes of the output, which was masked after so many changes.
+// It is called with l.mu held.
+func (l *Log) pack(room int, completes bool, changes uint64) parcel {
+	p := parcel{log: l, changes: changes}
+	isResult := l.fromStdout && l.stdout.written > 0 && (completes || l.completed)
+	pieces, printed := l.unsent(!isResult), l.stdout.written+l.stderr.written
+	switch {
+	case sizeOf(pieces) <= room:
+		l.behindAt = 0
+	case room == 0, !l.ended && l.behindAt > 0 && printed-l.behindAt >= uint64(room): // it would never catch up
+		pieces, l.behindAt = newest(pieces, room/2), printed
+	default:
+		pieces, l.behindAt, p.partial = oldest(pieces, room), printed, true
+	}
+	last := l.ended && changes == l.changes && !p.partial && (len(pieces) > 0 || l.offered && !l.lastSent)
+	withDetails := l.newDetails || l.riding > 0 && (l.progress != nil || len(l.counts) > 0)
+	if len(pieces) == 0 && !last && !withDetails && (!isResult || !l.offered) {
+		return p
+	}
+	p.report = &boardpb.AttemptReport{Key: l.key, Generation: l.generation, Output: pieces, Last: last, StdoutIsResult: isResult}
+	if len(pieces) > 0 {
+		p.report.QuietMs, l.offered = time.Since(l.printedAt).Milliseconds(), true
+	}
+	if withDetails {
+		p.details, p.report.Progress, l.newDetails = l.details, l.progress, false
+		for _, name := range slices.Sorted(maps.Keys(l.counts)) {
+			p.report.Counts = append(p.report.Counts, &boardpb.Count{Name: name, Value: l.counts[name]})
+		}
+		if l.shares != nil {
+			p.report.SharesKey, p.report.SharesGeneration = l.shares.key, l.shares.generation
+		}
+	}
+	return p
+}
+
+// returned notes whether a parcel is done with, or must be sent again. It is called with l.mu held.
+func (l *Log) returned(p parcel, done bool) {
+	if p.details != 0 && (!done || p.details != l.details) { // it may also have overtaken newer details
+		l.newDetails = true
+		l.changed()
+	}
+	if !done {
+		return
+	}
+	for _, piece := range p.report.GetOutput() {
+		s := l.stream(piece.Stdout)
+		s.sent = max(s.sent, logtail.End(piece))
+	}
+	if l.lastSent = l.lastSent || p.report.GetLast(); !p.partial {
+		l.delivered = max(l.delivered, p.changes)
+	}
+	if l.waitsSince = time.Now(); l.delivered == l.changes {
+		l.waitsSince = time.Time{}
+		l.r.remove(l)
+	}
+}
+
+// Ride returns the report, if any, for a command that ends the attempt. The caller must then call answered, with
+// whether the board accepted the command and whether the report went with it.
+func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func(accepted, carried bool)) {
+	list, room := l.r.link.Secrets(), l.r.room(2*boardpb.LogTailBytes)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.end()
+	if l.riding++; !completes || !l.fromStdout || l.stderr.written > 0 {
+		l.mask(list, false)
+	}
+	p := l.pack(room, completes, l.changes)
+	return p.report, func(accepted, carried bool) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.riding, l.completed = l.riding-1, l.completed || accepted && completes
+		l.returned(p, accepted && (carried || p.report == nil) && l.unkept == "") // only a Report's answer says whether logs are off
+	}
+}

@@ -1,0 +1,125 @@
+package joblog
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/logtail"
+	"raftboard/internal/worker/secrets"
+)
+
+// output is the end of what an attempt has printed.
+type output struct {
+	stdout, stderr stream
+	margin         int               // the length of the longest secret
+	turns          []turn            // the order of the bytes that are not masked yet
+	tail           []*boardpb.Output // masked
+}
+
+// stream has two kinds of offsets, because a mask is shorter than its secret.
+type stream struct {
+	raw            []byte // ends at written, and begins early enough to show a secret that reaches past taken
+	written, taken uint64 // in the bytes of the job
+	end, sent      uint64 // in the bytes of the board
+	midLine        bool
+}
+
+// turn says how far one stream had got when the other went on.
+type turn struct {
+	stdout bool
+	until  uint64
+}
+
+func (o *output) stream(stdout bool) *stream {
+	if stdout {
+		return &o.stdout
+	}
+	return &o.stderr
+}
+
+func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 }
+
+func (o *output) write(stdout bool, p []byte) {
+	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin+secrets.ColorBytes
+	s.written, s.midLine = s.written+uint64(len(p)), p[len(p)-1] != '\n'
+	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
+		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
+	}
+	s.raw = append(s.raw, p...)
+	if n := len(o.turns); n > 0 && o.turns[n-1].stdout == stdout {
+		o.turns = o.turns[:n-1]
+	} else if n == 2*boardpb.MaxLogPieces { // the oldest bytes lose their order, as on the board
+		o.turns = slices.Delete(o.turns, 0, n/2)
+	}
+	o.turns = append(o.turns, turn{stdout, s.written})
+}
+
+func lastOf(p []byte, n int) []byte { return p[max(0, len(p)-n):] }
+
+// mask moves new bytes to the tail. While more may come, it leaves those that could be the start of a secret.
+func (o *output) mask(list secrets.List, more bool) {
+	if o.stdout.taken == o.stdout.written && o.stderr.taken == o.stderr.written {
+		return
+	}
+	o.margin = list.Longest()
+	texts := map[bool]secrets.Text{true: list.Scan(string(o.stdout.raw), more), false: list.Scan(string(o.stderr.raw), more)}
+	var pieces []*boardpb.Output
+	for _, t := range append(o.turns, turn{true, o.stdout.written}, turn{false, o.stderr.written}) {
+		s, text := o.stream(t.stdout), texts[t.stdout]
+		start := s.written - uint64(len(s.raw))
+		from, to := max(s.taken, s.written-min(s.written, boardpb.LogTailBytes)), min(t.until, start+uint64(text.Settled))
+		if from < to {
+			piece := &boardpb.Output{Stdout: t.stdout, Offset: s.end + from - s.taken, Data: text.Masked(int(from-start), int(to-start))}
+			pieces, s.taken, s.end = append(pieces, piece), to, logtail.End(piece)
+		}
+	}
+	o.tail = logtail.Append(o.tail, pieces...)
+	o.turns = slices.DeleteFunc(o.turns, func(t turn) bool { return t.until <= o.stream(t.stdout).taken })
+	for _, s := range []*stream{&o.stdout, &o.stderr} {
+		kept := lastOf(s.raw, 2*(o.margin+secrets.ColorBytes))
+		if !more || !slices.Contains(kept, '\x1b') {
+			kept = lastOf(kept, 2*o.margin)
+		}
+		s.raw = slices.Clone(kept)
+	}
+}
+
+// unsent is the part of the tail that the board lacks.
+func (o *output) unsent(withStdout bool) (pieces []*boardpb.Output) {
+	for _, piece := range o.tail {
+		if piece = logtail.From(piece, o.stream(piece.Stdout).sent); len(piece.Data) > 0 && (withStdout || !piece.Stdout) {
+			pieces = append(pieces, piece)
+		}
+	}
+	return pieces
+}
+
+func sizeOf(pieces []*boardpb.Output) (bytes int) {
+	for _, piece := range pieces {
+		bytes += len(piece.Data)
+	}
+	return bytes
+}
+
+// oldest returns the first bytes of some pieces.
+func oldest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
+	for _, piece := range pieces {
+		if n := min(bytes, len(piece.Data)); n > 0 {
+			out, bytes = append(out, &boardpb.Output{Stdout: piece.Stdout, Offset: piece.Offset, Data: piece.Data[:n]}), bytes-n
+		}
+	}
+	return out
+}
+
+// newest returns the last bytes of each stream. With 0, its pieces only say how far the streams have got.
+func newest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
+	used := map[bool]int{}
+	for _, piece := range slices.Backward(pieces) {
+		if before, seen := used[piece.Stdout]; !seen || before < bytes {
+			n := min(bytes-before, len(piece.Data))
+			out, used[piece.Stdout] = append(out, logtail.From(piece, logtail.End(piece)-uint64(n))), before+n
+		}
+	}
+	slices.Reverse(out)
+	return out
+}
