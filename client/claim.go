@@ -252,7 +252,7 @@ func (l *Loop) giveBackLater(unawaited []grant, inUse func(grant) bool) (done <-
 // tidyUp starts a task for which Flush waits.
 func (l *Loop) tidyUp(task func()) (done chan struct{}, started bool) {
 	done = make(chan struct{})
-	l.tidying.Store(done, nil)
+	l.tidying.Add(done)
 	leave := func() { l.tidying.Delete(done); close(done) }
 	if started = l.c.start(func() { defer leave(); task() }); !started {
 		leave()
@@ -263,9 +263,9 @@ func (l *Loop) tidyUp(task func()) (done chan struct{}, started bool) {
 // Flush waits until the client has withdrawn the claims of this handle whose callers gave up, and has given
 // back their grants. Call it before a process exits and leaves the loop open. If ctx ends first, it returns ctx's error.
 func (l *Loop) Flush(ctx context.Context) error {
-	for done := range l.tidying.Range {
+	for _, done := range l.tidying.Members() {
 		select {
-		case <-done.(chan struct{}):
+		case <-done:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

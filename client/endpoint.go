@@ -34,7 +34,8 @@ const (
 	pingTimeout = 5 * time.Second
 )
 
-// connection is a *grpc.ClientConn, or its counterpart inside a node.
+// connection is a *grpc.ClientConn, or its counterpart inside a node. Fields and methods name only this interface,
+// or each package that uses a Client would compile the generic types inside gRPC again.
 type connection interface {
 	grpc.ClientConnInterface
 	Connect()
@@ -97,11 +98,11 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 }
 
 // newConn makes a connection to the endpoint's address. failed is told why a dial or a handshake has failed.
-func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (*grpc.ClientConn, error) {
+func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (connection, error) {
 	return e.dial(meter, failed, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
 }
 
-func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (*grpc.ClientConn, error) {
+func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (connection, error) {
 	c, addr := e.c, e.addr
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(opts, // an IPv6 zone has a %
 		grpc.WithTransportCredentials(meter.Under(c.transportCredentials(func(err error) { failed(err, true) }))),
@@ -113,7 +114,7 @@ func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred boo
 			return nc, err
 		}),
 		c.tokens().option(),
-		grpc.WithUnaryInterceptor(c.checkUnary),
+		grpc.WithUnaryInterceptor(checkUnary(c)),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // retries live in do.go alone
 		grpc.WithConnectParams(grpc.ConnectParams{

@@ -3,10 +3,10 @@ package client
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -14,7 +14,7 @@ import (
 type lateAnswers struct {
 	within time.Duration // how long each try stays open
 	accept func(answer)
-	open   sync.Map // the routes on which a try is open
+	open   concurrent.Set[route] // the routes on which a try is open
 }
 
 type route struct {
@@ -87,7 +87,7 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 		}
 	}
 	// A second copy would only queue behind the first, and make a slow link slower.
-	if _, open := req.late.open.LoadOrStore(via, true); !open && !e.c.start(listen) {
+	if req.late.open.Add(via) && !e.c.start(listen) {
 		return answer{}, notDone, ErrClosed
 	}
 	select {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/concurrent"
 )
 
 // Loop is one running activity of this principal on one board: what holds leases and
@@ -25,8 +26,8 @@ type Loop struct {
 	worker   *worker // nil outside Work and WorkBatch
 	slot     int
 
-	tidying  sync.Map   // the channels that Flush waits for
-	granting sync.Mutex // two answers may carry the same grant, and must get the same Lease
+	tidying  concurrent.Set[chan struct{}] // the channels that Flush waits for
+	granting sync.Mutex                    // two answers may carry the same grant, and must get the same Lease
 	gate     claimGate
 
 	mu      sync.Mutex

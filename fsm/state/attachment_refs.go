@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 )
@@ -20,13 +18,13 @@ func areSoundFiles(files []*boardpb.Attachment) bool {
 
 // totals holds a number for each key, and no zeros.
 type totals struct {
-	byKey btree.Map[string, uint64]
-	shown *btree.Map[string, uint64] // the copy that Views hold; nil: it has changed, or is empty
+	byKey numberMap
+	shown *numberMap // the copy that Views hold; nil: it has changed, or is empty
 }
 
 func (t *totals) of(key string) uint64 { return totalIn(&t.byKey, key) }
 
-func totalIn(byKey *btree.Map[string, uint64], key string) (n uint64) {
+func totalIn(byKey *numberMap, key string) (n uint64) {
 	if byKey != nil {
 		n, _ = byKey.Get(key)
 	}
@@ -42,7 +40,7 @@ func (t *totals) add(key string, n uint64, sign int) {
 	}
 }
 
-func (t *totals) publish() *btree.Map[string, uint64] {
+func (t *totals) publish() *numberMap {
 	if t.shown == nil && t.byKey.Len() > 0 {
 		t.shown = t.byKey.Copy()
 	}

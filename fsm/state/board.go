@@ -7,9 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
-	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -49,28 +46,28 @@ type board struct {
 		space *Space
 	}
 	keys     *keyDirectory
-	holdings ordered.List[holding]
-	current  order                     // what the keys hold now, by rev
-	authors  authors                   // of those items
-	old      ordered.List[replaced]    // versions of set-like keys and earlier states
-	named    ordered.List[replaced]    // those versions that items name, which old leaves out
-	citing   btree.Set[string]         // cited NUL citing: refs
-	shared   *btree.Set[string]        // the copy of citing that Views hold; nil: it has changed
-	idle     btree.Set[string]         // marks that nothing kept needs: see followMark
-	said     btree.Set[string]         // places of messages, see deskOrder
-	talked   *btree.Set[string]        // the copy of said that Views hold; nil: it has changed
-	paths    btree.Map[string, uint64] // of the files there are, to their numbers
-	tombs    btree.Set[string]         // rev key: keys of which only numbers are left
-	due      ordered.List[Deadline]    // of leases and delays of this board
+	holdings holdingList
+	current  order         // what the keys hold now, by rev
+	authors  authors       // of those items
+	old      replacedOrder // versions of set-like keys and earlier states
+	named    replacedOrder // those versions that items name, which old leaves out
+	citing   stringSet     // cited NUL citing: refs
+	shared   *stringSet    // the copy of citing that Views hold; nil: it has changed
+	idle     stringSet     // marks that nothing kept needs: see followMark
+	said     stringSet     // places of messages, see deskOrder
+	talked   *stringSet    // the copy of said that Views hold; nil: it has changed
+	paths    numberMap     // of the files there are, to their numbers
+	tombs    stringSet     // rev key: keys of which only numbers are left
+	due      deadlineList  // of leases and delays of this board
 	idem     idemOrder
 	nonces   map[string]string // principal NUL nonce → loop that lives
-	active   btree.Set[string] // principal NUL loop, of those that are not silent either
+	active   stringSet         // principal NUL loop, of those that are not silent either
 
 	loopsByName links // see placeAmongLoops
 	workers     links // their active loops
 
-	endedLoops    btree.Set[string] // check time, loop: the order in which they give way
-	queues        []*readyQueue     // by namespace; see queueOf
+	endedLoops    stringSet     // check time, loop: the order in which they give way
+	queues        []*readyQueue // by namespace; see queueOf
 	patterns      patternQueues
 	statuses      statusIndex
 	rules         patternMap[*ruleIndex]
@@ -304,9 +301,9 @@ func (b *board) maxBytes() uint64 { return cmp.Or(b.settings.GetMaxBoardBytes(),
 
 // idemOrder finds the idempotency keys that lapse first, and counts them per principal.
 type idemOrder struct {
-	byTime  *btree.Map[string, string] // time id → id
-	byOwner *btree.Map[string, string] // principal NUL time id → id
-	count   map[string]int             // by principal
+	byTime  *stringMap     // time id → id
+	byOwner *stringMap     // principal NUL time id → id
+	count   map[string]int // by principal
 
 	stepBytes int // of the remembered answers to work batches, also those in windows
 }
@@ -315,7 +312,7 @@ func newIdemOrder() idemOrder {
 	// Each write of a lane deletes a key and adds one. If the keys just fill a node, that merges and
 	// splits it every time, so the nodes are small.
 	const degree = 6
-	return idemOrder{byTime: btree.NewMap[string, string](degree), byOwner: btree.NewMap[string, string](degree), count: map[string]int{}}
+	return idemOrder{byTime: newStringMap(degree), byOwner: newStringMap(degree), count: map[string]int{}}
 }
 
 // Stranded counts the keys with a live entry, or a lease that is not free, which a new

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -62,7 +60,7 @@ func (x *Txn) File(number uint64) *boardpb.File {
 }
 
 // pathsNow are the paths of files, as this Txn leaves them so far.
-func (x *Txn) pathsNow() *btree.Map[string, uint64] {
+func (x *Txn) pathsNow() *numberMap {
 	if x.paths != nil {
 		return x.paths
 	}

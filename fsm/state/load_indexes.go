@@ -1,7 +1,5 @@
 package state
 
-import "raftboard/fsm/internal/ordered"
-
 // A recount collects what belongs into the large orders of a board, sorts it, and builds each order from its beginning
 // to its end. That needs nothing else of the board, so it can run on another core.
 
@@ -88,7 +86,7 @@ func (l *replacedList) add(r replaced) {
 
 func (l *replacedList) at(i int) *replaced { return &l.pieces[i/replacedPiece][i%replacedPiece] }
 
-func (l *replacedList) order(m *meter) (sorted ordered.List[replaced]) {
+func (l *replacedList) order(m *meter) (sorted replacedOrder) {
 	places := make([]atRev[int], l.count)
 	for i := range places {
 		m.spendLittle(i)

@@ -1,9 +1,6 @@
 package state
 
 import (
-	"github.com/tidwall/btree"
-
-	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -31,9 +28,9 @@ func (b *board) recount() {
 	for i, space := range b.schema.spaces {
 		b.counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
 	}
-	b.tombs, b.citing = btree.Set[string]{}, btree.Set[string]{}
-	b.shared, b.idle = nil, btree.Set[string]{}
-	b.paths = btree.Map[string, uint64]{}
+	b.tombs, b.citing = stringSet{}, stringSet{}
+	b.shared, b.idle = nil, stringSet{}
+	b.paths = numberMap{}
 	fileTable.on(b).scan(func(_ string, r *Record[*boardpb.File]) bool {
 		if f := r.newest(); !f.Deleted {
 			b.paths.Set(f.Path, f.Number)
@@ -47,7 +44,7 @@ func (b *board) recount() {
 	awaitOrder := b.meter.aside(current.count, func(m *meter) { items, who = current.order(m) })
 	b.recountCites()
 	b.recountLeases(&old)
-	var oldOrder ordered.List[replaced]
+	var oldOrder replacedOrder
 	oldOrdered := b.meter.aside(old.count, func(m *meter) { oldOrder = old.order(m) })
 	b.named = named.order(b.meter)
 	awaitOrder()

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -256,7 +254,7 @@ func loadMessage(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 }
 
 // talk is the orders of messages as Views hold them.
-func (b *board) talk() *btree.Set[string] {
+func (b *board) talk() *stringSet {
 	if b.talked == nil {
 		b.talked = b.said.Copy()
 	}
@@ -328,7 +326,7 @@ func (x *Txn) Since(desk string, thread, after uint64, each func(p *boardpb.Post
 
 // conversation ends at the first message that is not there: a Board that shows an earlier commit has
 // the orders of now.
-func conversation(said *btree.Set[string], desk string, thread, after uint64, message func(n uint64) *boardpb.Posted, each func(p *boardpb.Posted) bool) {
+func conversation(said *stringSet, desk string, thread, after uint64, message func(n uint64) *boardpb.Posted, each func(p *boardpb.Posted) bool) {
 	order := channelOrder(desk)
 	if thread > 0 {
 		order = replyOrder(thread)

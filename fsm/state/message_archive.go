@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -22,7 +21,7 @@ func stepOrder(desk string) string { return "a" + desk + "\x00" }
 func removalOrder(sequence uint64) string { return "b" + numberKey(sequence>>10) }
 
 // ascendNumbers calls each for the numbers in an order, starting at from, until it returns false.
-func ascendNumbers(said *btree.Set[string], order string, from uint64, each func(n uint64) bool) {
+func ascendNumbers(said *stringSet, order string, from uint64, each func(n uint64) bool) {
 	if said == nil {
 		return
 	}
@@ -126,7 +125,7 @@ func (x *Txn) isNeeded(p *boardpb.Posted) bool {
 		m.Parent > 0 && isEndOf(x.SummaryOf(m.Desk, m.Parent, m.Sequence).GetDigest(), m)
 }
 
-func anyWithPrefix(set *btree.Set[string], prefix string) (found bool) {
+func anyWithPrefix(set *stringSet, prefix string) (found bool) {
 	set.Ascend(prefix, func(at string) bool {
 		found = strings.HasPrefix(at, prefix)
 		return false
@@ -156,7 +155,7 @@ func (b *board) indexStep(p *boardpb.Posted) {
 	}
 }
 
-func removalOf(said *btree.Set[string], sequence uint64, message func(uint64) *boardpb.Posted) (found *boardpb.Posted) {
+func removalOf(said *stringSet, sequence uint64, message func(uint64) *boardpb.Posted) (found *boardpb.Posted) {
 	ascendNumbers(said, removalOrder(sequence), sequence, func(n uint64) bool {
 		if _, is := slices.BinarySearch(message(n).Archived.Removed, sequence); is {
 			found = message(n)
@@ -247,7 +246,7 @@ func (b *Board) Forward(desk string, thread, from uint64, each func(p *boardpb.P
 	forward(treesOf(b).said, desk, thread, from, b.Message, each)
 }
 
-func forward(said *btree.Set[string], desk string, thread, from uint64, message func(uint64) *boardpb.Posted, each func(*boardpb.Posted) bool) {
+func forward(said *stringSet, desk string, thread, from uint64, message func(uint64) *boardpb.Posted, each func(*boardpb.Posted) bool) {
 	order := deskOrder(desk)
 	if thread > 0 {
 		order = replyOrder(thread)

@@ -3,8 +3,6 @@ package state
 import (
 	"sort"
 	"sync/atomic"
-
-	"github.com/tidwall/btree"
 )
 
 // itemBlock is how many items a block of an order has room for.
@@ -14,9 +12,9 @@ const itemBlock = 128
 // is marked in its place, so nothing is copied for that. The apply goroutine alone changes it. It is
 // derived: Commit keeps it, a restore makes it anew.
 type order struct {
-	blocks btree.Map[uint64, *orderBlock]  // by the rev of the first item; all items of one rev are in one
-	last   *orderBlock                     // of them; items come behind all others
-	shared *btree.Map[uint64, *orderBlock] // the copy that Views hold; nil: a block came or went
+	blocks blockMap    // by the rev of the first item; all items of one rev are in one
+	last   *orderBlock // of them; items come behind all others
+	shared *blockMap   // the copy that Views hold; nil: a block came or went
 }
 
 type orderBlock struct {
@@ -161,7 +159,7 @@ func (o *order) replace(b, before *orderBlock) {
 }
 
 // publish is the order as a View may hold it.
-func (o *order) publish() *btree.Map[uint64, *orderBlock] {
+func (o *order) publish() *blockMap {
 	if o.shared == nil {
 		o.shared = o.blocks.Copy()
 	}
@@ -169,7 +167,7 @@ func (o *order) publish() *btree.Map[uint64, *orderBlock] {
 }
 
 // newest calls each for the items that a View shows, backwards: that of a log index and a rev.
-func newest(blocks *btree.Map[uint64, *orderBlock], at, rev uint64, each func(c Current) bool) {
+func newest(blocks *blockMap, at, rev uint64, each func(c Current) bool) {
 	blocks.Reverse(func(_ uint64, b *orderBlock) bool {
 		for i := len(b.items) - 1; i >= 0; i-- {
 			item := &b.items[i]

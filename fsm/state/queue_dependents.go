@@ -5,16 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
 // links leads from what items wait for to those items: from a prerequisite to its dependents, or from an entry of
 // after to its followers.
 type links struct {
-	pairs     btree.Set[string]  // head NUL key
-	published *btree.Set[string] // the copy that Views hold; nil after a change
+	pairs     stringSet  // head NUL key
+	published *stringSet // the copy that Views hold; nil after a change
 }
 
 func (s *links) add(head, key string) {
@@ -35,7 +33,7 @@ func (s *links) has(head string) (found bool) {
 	return found
 }
 
-func (s *links) publish() *btree.Set[string] {
+func (s *links) publish() *stringSet {
 	if s.published == nil && s.pairs.Len() > 0 {
 		s.published = s.pairs.Copy()
 	}
@@ -61,7 +59,7 @@ func (s *links) headsUnder(prefix string, each func(head string)) {
 }
 
 // eachPair visits the pairs that start with a prefix. The set may be nil.
-func eachPair(pairs *btree.Set[string], prefix string, each func(head, key string) bool) {
+func eachPair(pairs *stringSet, prefix string, each func(head, key string) bool) {
 	if pairs == nil {
 		return
 	}

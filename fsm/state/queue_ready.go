@@ -3,9 +3,6 @@ package state
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
-
-	"raftboard/fsm/internal/ordered"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 )
@@ -13,8 +10,8 @@ import (
 // readyQueue holds the keys of ready items. Items with the same assignee and the same rules form a section, which
 // a claim may take from or not as a whole. So a claim never looks at an item that it cannot have.
 type readyQueue struct {
-	plain   section                     // without an assignee or a rule
-	steered btree.Map[string, *section] // by name
+	plain   section    // without an assignee or a rule
+	steered sectionMap // by name
 }
 
 // queueOf makes a namespace's queue when it is first needed, because most namespaces never have an item.
@@ -34,7 +31,7 @@ type sectionName struct {
 // section holds keys by priority and position.
 type section struct {
 	rules      []*ruleIndex
-	byPriority []ordered.List[inLine] // nil until the first item: most namespaces never have one
+	byPriority []lineList // nil until the first item: most namespaces never have one
 	size       int
 }
 
@@ -84,7 +81,7 @@ func (q *readyQueue) section(name sectionName) *section {
 func (q *readyQueue) add(in sectionName, item queued) {
 	s := q.section(in)
 	if s.byPriority == nil {
-		s.byPriority = make([]ordered.List[inLine], LastPriority+1)
+		s.byPriority = make([]lineList, LastPriority+1)
 	}
 	s.byPriority[item.priority].Set(inLine{item.pos, item.key})
 	s.size++

@@ -3,8 +3,6 @@ package state
 import (
 	"math"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -25,9 +23,9 @@ func (s *Space) expires(l *boardpb.Lease) bool {
 
 // expiringItems are the done and the cancelled items that a namespace's retention applies to, by rev and key. Each
 // kind has its own count, so that cancelling a backlog pushes out no results.
-type expiringItems [2]btree.Set[string]
+type expiringItems [2]stringSet
 
-func (e *expiringItems) of(l *boardpb.Lease) *btree.Set[string] {
+func (e *expiringItems) of(l *boardpb.Lease) *stringSet {
 	if l.Cancelled {
 		return &e[1]
 	}
@@ -35,7 +33,7 @@ func (e *expiringItems) of(l *boardpb.Lease) *btree.Set[string] {
 }
 
 // eachExpiring visits both kinds of each namespace that has a retention.
-func (b *board) eachExpiring(each func(space *Space, items *btree.Set[string])) {
+func (b *board) eachExpiring(each func(space *Space, items *stringSet)) {
 	for _, space := range b.schema.retaining {
 		each(space, &b.expiring[space.Number][0])
 		each(space, &b.expiring[space.Number][1])
@@ -56,7 +54,7 @@ func (s *Space) expiry(l *boardpb.Lease, count int) int64 {
 // followRetention moves the board's deadline for removing done items. A closed board stays as it is.
 func (s *State) followRetention(b *board) {
 	var next Deadline
-	b.eachExpiring(func(space *Space, done *btree.Set[string]) {
+	b.eachExpiring(func(space *Space, done *stringSet) {
 		oldest, found := done.Min()
 		if !found || b.head.closedRev > 0 {
 			return
@@ -84,7 +82,7 @@ func (s *State) RetentionDue(board string) bool {
 // Expired lists up to limit done items that their namespaces no longer keep, the oldest first.
 // What this Txn staged does not show.
 func (x *Txn) Expired(limit int) (keys []string) {
-	x.b.eachExpiring(func(space *Space, items *btree.Set[string]) {
+	x.b.eachExpiring(func(space *Space, items *stringSet) {
 		count := items.Len()
 		items.Scan(func(at string) bool {
 			_, key := splitRevKey(at)

@@ -3,19 +3,17 @@ package state
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
 // statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
 // few among many ready and done ones. The slot triedSlot holds the items that are parked or being retried.
 type statusIndex [4]struct {
-	items     btree.Map[string, *packed]
-	published *btree.Map[string, *packed] // the copy that Views hold; nil after a change
+	items     packedMap
+	published *packedMap // the copy that Views hold; nil after a change
 }
 
-type publishedStatuses [4]*btree.Map[string, *packed]
+type publishedStatuses [4]*packedMap
 
 const triedSlot = 3
 

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -84,8 +82,8 @@ type authors struct {
 	byName   map[string]*authored
 	byNumber map[uint32]*authored
 	last     uint32
-	recent   *authored                 // who was added last: the next item is often theirs too
-	index    btree.Map[string, uint32] // what readers get a copy of; changes when a name comes or goes
+	recent   *authored // who was added last: the next item is often theirs too
+	index    authorMap // what readers get a copy of; changes when a name comes or goes
 }
 
 type authored struct {

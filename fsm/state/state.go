@@ -34,9 +34,9 @@ type State struct {
 	preparation   *preparation    // of the job
 	forkSource    *published      // what the job forks
 	isScratch     bool
-	touched       map[string]*board              // since the last publication
-	shown         *btree.Map[string, *published] // what was last published of each board; Views hold copies
-	stale         []*board                       // whose head changed since the last digest
+	touched       map[string]*board // since the last publication
+	shown         *boardMap         // what was last published of each board; Views hold copies
+	stale         []*board          // whose head changed since the last digest
 	enc           encoder
 	txn           Txn // reused: one command runs at a time
 	unhashedLoops []unhashed[boardpb.Loop]
@@ -79,7 +79,7 @@ func newState(g *garbage, m *meter) *State {
 		logging:     map[string]int{},
 		owing:       map[string]bool{},
 		touched:     map[string]*board{},
-		shown:       btree.NewMap[string, *published](8),
+		shown:       newBoardMap(8),
 	}
 	for i, t := range tables {
 		s.txn.staged[i] = t.newStaged()
@@ -262,8 +262,8 @@ type Deadline struct {
 // smallNodes is the degree of trees that lose an item for each that they get: a deletion shifts a whole node.
 const smallNodes = 8
 
-func newDeadlines() *btree.BTreeG[Deadline] {
-	return btree.NewBTreeGOptions(Deadline.Before, btree.Options{NoLocks: true, Degree: smallNodes})
+func newDeadlines() *deadlineTree {
+	return (*deadlineTree)(btree.NewBTreeGOptions(Deadline.Before, btree.Options{NoLocks: true, Degree: smallNodes}))
 }
 
 // DeadlineKind says what a deadline is about.

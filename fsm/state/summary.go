@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -31,7 +29,7 @@ func (b *board) followSummary(p *boardpb.Posted) {
 
 // summaries calls each for those of a conversation that begin at a message or before it, the last
 // first, until it answers false.
-func summaries(said *btree.Set[string], desk string, thread, upTo uint64, each func(n uint64) bool) {
+func summaries(said *stringSet, desk string, thread, upTo uint64, each func(n uint64) bool) {
 	order := summaryOrder(desk, thread)
 	said.Descend(order+revKey(upTo, revKey(1<<64-1, "")), func(at string) bool {
 		numbers, is := strings.CutPrefix(at, order)

@@ -2,17 +2,13 @@ package state
 
 import (
 	"math"
-
-	"github.com/tidwall/btree"
-
-	"raftboard/fsm/internal/ordered"
 )
 
 // schedule orders the deadlines of all boards. Each board has a list of its own, so a board comes, goes
 // and pauses without a walk over its deadlines.
 type schedule struct {
-	boards map[string]*ordered.List[Deadline]
-	first  *btree.BTreeG[Deadline] // the earliest of each board that is not paused
+	boards map[string]*deadlineList
+	first  *deadlineTree // the earliest of each board that is not paused
 	paused map[string]bool
 	floor  int64 // no deadline of such a board is earlier
 
@@ -20,13 +16,13 @@ type schedule struct {
 	// board only when somebody asks, or when another board changes.
 	changing struct {
 		board string
-		list  *ordered.List[Deadline] // nil: first is up to date
-		was   Deadline                // what first has of it
+		list  *deadlineList // nil: first is up to date
+		was   Deadline      // what first has of it
 	}
 }
 
 func newSchedule() *schedule {
-	return &schedule{boards: map[string]*ordered.List[Deadline]{}, first: newDeadlines(), paused: map[string]bool{}, floor: math.MaxInt64}
+	return &schedule{boards: map[string]*deadlineList{}, first: newDeadlines(), paused: map[string]bool{}, floor: math.MaxInt64}
 }
 
 func (s *schedule) earliest(board string) (d Deadline) {
@@ -58,12 +54,12 @@ func (s *schedule) settle() {
 }
 
 // change returns the list of a board, to be changed.
-func (s *schedule) change(board string) *ordered.List[Deadline] {
+func (s *schedule) change(board string) *deadlineList {
 	c := &s.changing
 	if c.list == nil || c.board != board {
 		s.settle()
 		if s.boards[board] == nil {
-			s.boards[board] = new(ordered.List[Deadline])
+			s.boards[board] = new(deadlineList)
 		}
 		c.board, c.list, c.was = board, s.boards[board], s.earliest(board)
 	}
@@ -78,7 +74,7 @@ func (s *schedule) Set(d Deadline) {
 func (s *schedule) Delete(d Deadline) { s.change(d.Board).Delete(d) }
 
 // replace exchanges all deadlines of a board. The list may be nil.
-func (s *schedule) replace(board string, list *ordered.List[Deadline]) {
+func (s *schedule) replace(board string, list *deadlineList) {
 	s.settle()
 	defer s.follow(board, s.earliest(board))
 	if s.boards[board] = list; list == nil {

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -42,15 +40,15 @@ type Txn struct {
 	attaches      bool   // it has written a version with files
 	attachedBytes uint64 // of those that did not count for the board before
 
-	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
-	oldFrom       replaced                   // up to where history was given up for room
-	cited         []string                   // refs that this Txn cites
-	newPairs      int                        // of those staged
-	modified      map[string][]string        // what new versions changed, by phase
-	served        []Served                   // told at Commit
-	compactEvents uint64                     // events before this rev go at Commit
-	lostStates    map[stateOf]int            // earlier states that go at Commit
-	trimmedOnly   map[*boardpb.Lease]bool    // leases that were staged for no other reason
+	paths         *numberMap              // of the files that this Txn leaves; nil: as they were
+	oldFrom       replaced                // up to where history was given up for room
+	cited         []string                // refs that this Txn cites
+	newPairs      int                     // of those staged
+	modified      map[string][]string     // what new versions changed, by phase
+	served        []Served                // told at Commit
+	compactEvents uint64                  // events before this rev go at Commit
+	lostStates    map[stateOf]int         // earlier states that go at Commit
+	trimmedOnly   map[*boardpb.Lease]bool // leases that were staged for no other reason
 }
 
 // staged is the changes to one table: few nearly always, so a list is searched first.

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"sort"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
 )
@@ -93,7 +91,7 @@ func (b *board) publish(at uint64) *published {
 }
 
 // citations are copied only when they changed: most boards cite nothing for long stretches.
-func (b *board) citations() *btree.Set[string] {
+func (b *board) citations() *stringSet {
 	if b.shared == nil {
 		b.shared = b.citing.Copy()
 	}
@@ -166,7 +164,7 @@ func (v *View) Board(name string) *Board {
 		p, _ := boardsOf(v).Get(ClusterBoard) // empty but for idempotency keys, with the default table
 		settings, schema, counts := v.unwrittenDefault(p)
 		empty := newPublished(published{name: name, at: p.at, settings: settings, schema: schema, head: head{settingsVersion: 1}, counts: counts},
-			publishedTrees{current: &btree.Map[uint64, *orderBlock]{}, authors: &btree.Map[string, uint32]{}, citing: &btree.Set[string]{}})
+			publishedTrees{current: &blockMap{}, authors: &authorMap{}, citing: &stringSet{}})
 		return &Board{published: empty, view: v, implicit: true}
 	}
 	return nil

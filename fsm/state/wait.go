@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -44,10 +42,10 @@ func Waiter(w *boardpb.Wait) string {
 
 // waitOrder finds waits without a walk through all of them.
 type waitOrder struct {
-	keys  btree.Set[string] // key NUL number: of claims of keys
-	next  btree.Set[string] // number: of claims of whatever comes next
-	news  btree.Set[string] // number: of loops that wait for news
-	locks links             // by key, then number: of requests for locks on paths
+	keys  stringSet // key NUL number: of claims of keys
+	next  stringSet // number: of claims of whatever comes next
+	news  stringSet // number: of loops that wait for news
+	locks links     // by key, then number: of requests for locks on paths
 	loops map[string][]uint64
 	ids   map[string]uint64
 

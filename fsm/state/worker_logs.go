@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -33,7 +31,7 @@ func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 // logIndex is derived from a board's logs.
 type logIndex struct {
 	memory int
-	byAge  btree.Map[string, string] // to their ids
+	byAge  stringMap // to their ids
 }
 
 // follow adds a log, or with sign -1 takes it out. Those of running attempts go last, because the oldest of them hangs.
