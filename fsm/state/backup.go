@@ -35,7 +35,10 @@ func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster := without(backup.level4, cloneCluster(v.cluster))
+	cluster := without(backup.level5, cloneCluster(v.cluster))
+	if level < Level4 {
+		cluster = without(backup.level4, cluster)
+	}
 	if level < Level3 {
 		// Without its flag, the credential of a join string would be a token that no older cluster accepts.
 		cluster.Credentials = slices.DeleteFunc(slices.Clone(cluster.Credentials), (*boardpb.Credential).GetAdmitsNodes)
@@ -55,6 +58,7 @@ type olderBackup struct {
 	level   uint32
 	level3  *fieldFilter
 	level4  *fieldFilter
+	level5  *fieldFilter
 	items   map[string]*level2Items                  // by board
 	spared  map[keyOfBoard][]*boardpb.SnapshotRecord // converted, oldest first
 	sum     Sum
@@ -66,7 +70,8 @@ type keyOfBoard struct{ board, key string }
 // newOlderBackup hashes only the records that change, because a digest is a sum over records.
 func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) {
 	digest := source.Digest()
-	b := &olderBackup{view: v, source: source, level: level, level3: newFieldFilter(isLevel3Field), level4: newFieldFilter(isLevel4Field),
+	b := &olderBackup{view: v, source: source, level: level,
+		level3: newFieldFilter(isLevel3Field), level4: newFieldFilter(isLevel4Field), level5: newFieldFilter(isLevel5Field),
 		items: map[string]*level2Items{}, spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
 	var e encoder
 	err := source.Export(func(r *boardpb.SnapshotRecord) error {
@@ -86,6 +91,9 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
+	if r = without(b.level5, r); b.level >= Level4 {
+		return r, nil
+	}
 	if r.GetFollowUp() != nil {
 		return nil, fmt.Errorf("board %s is in the middle of a change of many items", r.Board)
 	}

@@ -14,8 +14,11 @@ const Level2 = 2
 // Level3 brought steering, locks on paths and the memory budget.
 const Level3 = 3
 
-// Level4 is the newest feature level. Levels 1 to 3 are released, so their rules never change.
+// Level4 brought triggers, attachments, logs and landing.
 const Level4 = 4
+
+// Level5 is the newest feature level. Levels 1 to 4 are released, so their rules never change.
+const Level5 = 5
 
 // AtLevel tells whether the rules of a feature level apply.
 func (s *State) AtLevel(level uint32) bool { return s.cluster.Level >= level }
@@ -68,8 +71,12 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel4Field lists those that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
-	return isAddedField(d, firstLevel4Field) || d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // their numbers are below those of the operations
+	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) ||
+		d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // their numbers are below those of the operations
 }
+
+// isLevel5Field lists those that feature level 4 does not have.
+func isLevel5Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel5Field) }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
@@ -135,9 +142,14 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"ClusterRecord":  14,
 }
 
+// constant: the same for feature level 5.
+var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{}
+
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
+	case hasField(r.ProtoReflect(), isLevel5Field):
+		return Level5
 	case isAttemptPosition(r), hasField(r.ProtoReflect(), isLevel4Field):
 		return Level4
 	case isOfPathLock(r), hasField(r.ProtoReflect(), isLevel3Field):

@@ -21,7 +21,7 @@ func TestNoPlaceLacksAStoredField(t *testing.T) {
 	})
 	t.Run("reader.go", readersRestoreEveryField)
 	t.Run("record_folded.go", foldingKeepsEveryField)
-	t.Run("level.go", level3StoresOnlyReleasedFields)
+	t.Run("level.go", level4StoresOnlyReleasedFields)
 	t.Run("decisions", func(t *testing.T) {
 		const decided = 1290
 		if got := countStoredFields(func(protoreflect.FieldDescriptor) bool { return false }); got != decided {

@@ -32,6 +32,7 @@ func TestReleasesThatReportACommitAreNamedByNumber(t *testing.T) {
 		"v0.0.0-20261201000000-c09328812345+dirty": "v0.0.0-20261201000000-c09328812345+dirty",
 		"0.3.0-dev+ba2b681":                        "0.3.0",
 		"0.3.0-dev.20261227000000.ba2b681":         "0.3.0",
+		"0.4.0-dev+8d589a3":                        "0.4.0",
 		"0.3.0-dev+d5f1e16":                        "0.3.0-dev+d5f1e16",
 		"":                                         "",
 	} {

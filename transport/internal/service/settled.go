@@ -29,10 +29,11 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 	return view
 }
 
-// SettledForBackup waits for a View that an older client can store, since its feature level cannot hold half of a
+// SettledForBackup waits for a View that an older client can store, since a level below 4 cannot hold half of a
 // change. The board "" stands for all. No export of one board shows the tickets of an edit either.
 func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
-	_, older := BackupLevel(ctx, view)
+	level, older := BackupLevel(ctx, view)
+	older = older && level < state.Level4
 	if !older && !view.Board(board).HoldsTickets() {
 		return view, nil
 	}
