@@ -18,7 +18,7 @@ func TestPackagesDoNotCompileLargeGenericTypesAgain(t *testing.T) {
 	}{
 		{"./fsm/state", "./fsm/internal/stored", "give the container a type in fsm/state/containers.go", containers},
 		{"./fsm/state", "./transport/internal/member", "see fsm/state/view_trees.go", []string{"btree.(*mapNode["}},
-		{"./client", "./internal/messages/readmarks", "keep sync.Map and grpc.ClientConn out of the client's fields and methods", []string{"sync.(*HashTrieMap["}},
+		{"./client", "./internal/messages/readmarks", "keep sync.Map and grpc.ClientConn out of the client's fields and methods", []string{"sync.(*HashTrieMap[", "buffer.(*Unbounded["}},
 	} {
 		owner, user := objectFile(t, c.owner), objectFile(t, c.user)
 		for _, name := range c.types {

@@ -265,7 +265,7 @@ func (l *Loop) tidyUp(task func()) (done chan struct{}, started bool) {
 func (l *Loop) Flush(ctx context.Context) error {
 	for _, done := range l.tidying.Members() {
 		select {
-		case <-done:
+		case <-done.(chan struct{}):
 		case <-ctx.Done():
 			return ctx.Err()
 		}

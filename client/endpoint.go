@@ -99,10 +99,11 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 
 // newConn makes a connection to the endpoint's address. failed is told why a dial or a handshake has failed.
 func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (connection, error) {
-	return e.dial(meter, failed, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
+	return dialEndpoint(e, meter, failed, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
 }
 
-func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (connection, error) {
+// dialEndpoint is no method, because a DialOption leads the compiler to grpc.ClientConn.
+func dialEndpoint(e *endpoint, meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (connection, error) {
 	c, addr := e.c, e.addr
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(opts, // an IPv6 zone has a %
 		grpc.WithTransportCredentials(meter.Under(c.transportCredentials(func(err error) { failed(err, true) }))),
@@ -113,7 +114,7 @@ func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred boo
 			}
 			return nc, err
 		}),
-		c.tokens().option(),
+		tokenOption(c.tokens()),
 		grpc.WithUnaryInterceptor(checkUnary(c)),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // retries live in do.go alone

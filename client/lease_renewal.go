@@ -14,7 +14,7 @@ import (
 type lateAnswers struct {
 	within time.Duration // how long each try stays open
 	accept func(answer)
-	open   concurrent.Set[route] // the routes on which a try is open
+	open   concurrent.Set // the routes on which a try is open
 }
 
 type route struct {

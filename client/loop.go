@@ -26,8 +26,8 @@ type Loop struct {
 	worker   *worker // nil outside Work and WorkBatch
 	slot     int
 
-	tidying  concurrent.Set[chan struct{}] // the channels that Flush waits for
-	granting sync.Mutex                    // two answers may carry the same grant, and must get the same Lease
+	tidying  concurrent.Set // the channels that Flush waits for
+	granting sync.Mutex     // two answers may carry the same grant, and must get the same Lease
 	gate     claimGate
 
 	mu      sync.Mutex

@@ -40,8 +40,8 @@ func (t tokens) current() (string, error) {
 	return text, nil
 }
 
-// option has gRPC send the token with each call and each new stream, if there is one.
-func (t tokens) option() grpc.DialOption {
+// tokenOption has gRPC send the token with each call and each new stream, if there is one.
+func tokenOption(t tokens) grpc.DialOption {
 	if !t.given() {
 		return grpc.EmptyDialOption{}
 	}

@@ -26,7 +26,7 @@ func TestLevel1TakesOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
 }
 
 func TestLaterLevelsTakeOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
-	for level, released := range map[uint32]int{2: 627, 3: 757, 4: 0} {
+	for level, released := range map[uint32]int{2: 627, 3: 757, 4: 919} {
 		c, taken := new(boardpb.Command), 0
 		setEachField(c.ProtoReflect(), nil, func() {
 			if RequiredLevel(c) <= level {

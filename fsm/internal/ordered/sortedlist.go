@@ -8,7 +8,7 @@ import (
 // List is an ordered set for what mostly comes at the end and goes at the front: deadlines, ready
 // items and history. Both cost no search, and the blocks that rising values leave behind are full. A long
 // list has several runs, so that a change in its middle moves the blocks of only one. No View may hold it.
-type List[T interface{ Before(T) bool }] struct {
+type List[T sortable[T]] struct {
 	runs []sortedRun[T] // only a sole run may be empty
 	size int
 }
@@ -47,9 +47,9 @@ func (l *List[T]) Set(v T) {
 	i := l.runFor(v)
 	run := &l.runs[i]
 	was := run.size
-	run.Set(v)
+	addToRun(run, v)
 	if l.size += run.size - was; len(run.blocks) > runBlocks {
-		upper := run.split()
+		upper := splitRun(run)
 		l.runs = slices.Insert(l.runs, i+1, upper)
 	}
 }
@@ -60,7 +60,7 @@ func (l *List[T]) Delete(v T) (found bool) {
 		return false
 	}
 	i := l.runFor(v)
-	if !l.runs[i].Delete(v) {
+	if !deleteFromRun(&l.runs[i], v) {
 		return false
 	}
 	if l.size--; l.runs[i].size == 0 && len(l.runs) > 1 {
@@ -76,13 +76,13 @@ func (l *List[T]) Scan(each func(T) bool) { l.walk(0, 0, 0, each) }
 func (l *List[T]) Ascend(from T, each func(T) bool) {
 	if l.size > 0 {
 		run := l.runFor(from)
-		block, i := l.runs[run].find(from)
+		block, i := findInRun(&l.runs[run], from)
 		l.walk(run, block, i, each)
 	}
 }
 
 func (l *List[T]) walk(run, block, i int, each func(T) bool) {
-	for ; run < len(l.runs) && l.runs[run].walk(block, i, each); run++ {
+	for ; run < len(l.runs) && walkRun(&l.runs[run], block, i, each); run++ {
 		block, i = 0, 0
 	}
 }

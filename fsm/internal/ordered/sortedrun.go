@@ -3,19 +3,22 @@ package ordered
 import "slices"
 
 // sortedRun is one part of a List. A change in its middle searches twice and moves a part of one block,
-// and now and then the list of blocks.
-type sortedRun[T interface{ Before(T) bool }] struct {
+// and now and then the list of blocks. Its larger operations are functions, because each package that can reach a List
+// would compile methods again.
+type sortedRun[T sortable[T]] struct {
 	blocks [][]T // only a sole block may be empty
 	size   int
 }
+
+type sortable[T any] interface{ Before(T) bool }
 
 // listBlock is the most that a block holds. With the allocator's header it fills a size class.
 const listBlock = 63
 
 func (l *sortedRun[T]) first() T { return l.blocks[0][0] }
 
-// find is the place of the first value that is not before v. If there is none, i is the end of the last block.
-func (l *sortedRun[T]) find(v T) (block, i int) {
+// findInRun is the place of the first value that is not before v. If there is none, i is the end of the last block.
+func findInRun[T sortable[T]](l *sortedRun[T], v T) (block, i int) {
 	if !l.blocks[0][0].Before(v) {
 		return 0, 0
 	}
@@ -37,15 +40,15 @@ func (l *sortedRun[T]) find(v T) (block, i int) {
 	return block, i
 }
 
-// Set adds a value, unless the list has it.
-func (l *sortedRun[T]) Set(v T) {
+// addToRun adds a value, unless the list has it.
+func addToRun[T sortable[T]](l *sortedRun[T], v T) {
 	if l.blocks == nil {
 		l.blocks = [][]T{nil}
 	}
 	block := len(l.blocks) - 1
 	i := len(l.blocks[block])
 	if l.size > 0 && !l.blocks[block][i-1].Before(v) {
-		if block, i = l.find(v); !v.Before(l.blocks[block][i]) {
+		if block, i = findInRun(l, v); !v.Before(l.blocks[block][i]) {
 			return
 		}
 	}
@@ -69,12 +72,12 @@ func (l *sortedRun[T]) Set(v T) {
 	l.blocks[block] = slices.Insert(values, i, v)
 }
 
-// Delete takes a value out, and tells whether the list had it.
-func (l *sortedRun[T]) Delete(v T) (found bool) {
+// deleteFromRun takes a value out, and tells whether the list had it.
+func deleteFromRun[T sortable[T]](l *sortedRun[T], v T) (found bool) {
 	if l.size == 0 {
 		return false
 	}
-	block, i := l.find(v)
+	block, i := findInRun(l, v)
 	values := l.blocks[block]
 	if i == len(values) || v.Before(values[i]) {
 		return false
@@ -88,12 +91,12 @@ func (l *sortedRun[T]) Delete(v T) (found bool) {
 		values = slices.Delete(values, i, i+1)
 	}
 	l.blocks[block] = values
-	l.tidy(block)
+	tidyRun(l, block)
 	return true
 }
 
-// tidy drops a block that has become empty, or joins it to a neighbour if both are nearly so.
-func (l *sortedRun[T]) tidy(block int) {
+// tidyRun drops a block that has become empty, or joins it to a neighbour if both are nearly so.
+func tidyRun[T sortable[T]](l *sortedRun[T], block int) {
 	switch n := len(l.blocks[block]); {
 	case len(l.blocks) == 1, n > listBlock/2:
 		return
@@ -112,8 +115,8 @@ func (l *sortedRun[T]) tidy(block int) {
 	}
 }
 
-// walk calls each for the values from one place on, and tells whether it wants more.
-func (l *sortedRun[T]) walk(block, i int, each func(T) bool) bool {
+// walkRun calls each for the values from one place on, and tells whether it wants more.
+func walkRun[T sortable[T]](l *sortedRun[T], block, i int, each func(T) bool) bool {
 	for _, values := range l.blocks[block:] {
 		for _, v := range values[i:] {
 			if !each(v) {
@@ -125,8 +128,8 @@ func (l *sortedRun[T]) walk(block, i int, each func(T) bool) bool {
 	return true
 }
 
-// split moves the upper half of the blocks to a new run.
-func (l *sortedRun[T]) split() (upper sortedRun[T]) {
+// splitRun moves the upper half of the blocks to a new run.
+func splitRun[T sortable[T]](l *sortedRun[T]) (upper sortedRun[T]) {
 	l.blocks, upper.blocks = halves(l.blocks)
 	for _, values := range upper.blocks {
 		upper.size += len(values)

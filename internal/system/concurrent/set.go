@@ -2,36 +2,36 @@ package concurrent
 
 import "sync"
 
-// Set is a set that several goroutines may use. Its zero value is empty.
-// A sync.Map would do, but each package that can reach one compiles its generic methods again.
-type Set[T comparable] struct {
+// Set is a set of comparable values that several goroutines may use. Its zero value is empty.
+// A sync.Map or a generic type would do, but each package that can reach one compiles its methods again.
+type Set struct {
 	mu      sync.Mutex
-	members map[T]bool
+	members map[any]bool
 }
 
 // Add tells whether v is new.
-func (s *Set[T]) Add(v T) bool {
+func (s *Set) Add(v any) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.members[v] {
 		return false
 	}
 	if s.members == nil {
-		s.members = map[T]bool{}
+		s.members = map[any]bool{}
 	}
 	s.members[v] = true
 	return true
 }
 
 // Delete removes v.
-func (s *Set[T]) Delete(v T) {
+func (s *Set) Delete(v any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.members, v)
 }
 
 // Members returns a copy of the set, in no order.
-func (s *Set[T]) Members() (all []T) {
+func (s *Set) Members() (all []any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for v := range s.members {

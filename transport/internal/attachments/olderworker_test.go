@@ -1,11 +1,14 @@
 package attachments_test
 
 import (
+	"bytes"
 	"testing"
 
 	"google.golang.org/grpc/metadata"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/transport/internal/service"
 	wirepb "raftboard/transport/pb"
 )
@@ -33,6 +36,25 @@ func TestOnlyACallerThatStatesLevel4GetsAnItemWithFiles(t *testing.T) {
 			if (queue.GetQueue().ForOthers == 0) != knows {
 				t.Errorf("level %s sees %v", level, queue)
 			}
+		}
+	})
+}
+
+func TestACallerOfLevel4GetsBackupsWithTheirFiles(t *testing.T) {
+	onEitherStore(t, func(t *testing.T) {
+		f := start(t, newStore(t))
+		files := []*boardpb.Attachment{f.piece(0, 1, "", []byte("a")).Attachment}
+		f.apply(&boardpb.Command{Board: "default", Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: "claims/a", Value: []byte("1"), Attachments: files}}})
+		ctx := metadata.AppendToOutgoingContext(f.ctx, service.LevelHeader, "4")
+		var file bytes.Buffer
+		for _, chunk := range receive(must(wirepb.NewClusterClient(f.conn(0)).Snapshot(ctx, &wirepb.SnapshotRequest{})).Recv) {
+			file.Write(chunk.Data)
+		}
+		loader := state.NewLoader()
+		header := must(fsm.ReadSnapshot(&file, loader.Load))
+		saved := must(loader.Finish(header)).Publish(nil).Board("default").Key("claims/a").Versions()[0]
+		if header.Cluster.Level != state.Level4 || len(saved.Attachments) != 1 {
+			t.Errorf("the snapshot has level %d, and holds %v", header.Cluster.Level, saved)
 		}
 	})
 }
