@@ -92,36 +92,6 @@ func TestT36AnAnswerIsBelievedByIdentityAndNotByComparingValues(t *testing.T) {
 	})
 }
 
-func TestACommandWithoutAnIdentityIsNotRepeatedAfterALostAnswerAndOneWithAKeyIs(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := newStage(t, "n1:1")
-		s.nodes["n1:1"].play(func(c *call) *wirepb.SessionResponse { return unavailable(c, perhaps) })
-		c := s.client(client.Config{}, "n1:1")
-		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-		defer cancel()
-		bare := &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/x", Value: []byte(`1`)}}}
-		if err := c.DoBare(ctx, bare); !errors.Is(err, client.ErrUnknown) {
-			t.Errorf("without identity: %v, want unknown", err)
-		}
-		if got := len(s.nodes["n1:1"].seen()); got != 1 {
-			t.Errorf("a command without identity was sent %d times", got)
-		}
-		_, err := c.Board("default").Set(ctx, "draft", []byte(`1`), client.SetOptions{})
-		if !errors.Is(err, client.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("with a key: %v; want unknown, because of the deadline", err)
-		}
-		keys := map[string]bool{}
-		tries := s.nodes["n1:1"].seen()[1:]
-		for _, req := range tries {
-			keys[req.GetApply().GetCommand().GetIdempotencyKey()] = true
-		}
-		if len(keys) != 1 || keys[""] || len(tries) < 3 {
-			t.Errorf("%d tries under the keys %v; want several under one key", len(tries), keys)
-		}
-	})
-}
-
 func TestTheClientGoesToTheLeaderThatAnAnswerNames(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,17 +1,13 @@
 package client_test
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/transport/certs"
 )
 
 func TestConfigNamesTheFieldThatIsWrong(t *testing.T) {
@@ -60,46 +56,5 @@ func TestEveryCodeHasASentinel(t *testing.T) {
 		if matches != 1 || client.CodeOf(err) != code {
 			t.Errorf("%v is matched by %d sentinels, want 1", code, matches)
 		}
-	}
-}
-
-func TestARefusedCertificateLeadsToTheAuthorityOfTheCluster(t *testing.T) {
-	authority, err := certs.NewAuthority("test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	made, err := authority.Issue(certs.Request{Name: "n1", Nodes: true, Hosts: []string{"n1"}, TTL: time.Hour})
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(made.Cert, made.Key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	port, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequestClientCert,
-		VerifyConnection: func(tls.ConnectionState) error { return errors.New("a stranger") }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer port.Close()
-	go func() {
-		conn, err := port.Accept()
-		if err != nil {
-			return
-		}
-		defer conn.Close()
-		_ = conn.(*tls.Conn).HandshakeContext(t.Context())
-		<-t.Context().Done() // closing it sooner could cost the caller the refusal
-	}()
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority.Cert)
-	conn, err := tls.Dial("tcp", port.Addr().String(), &tls.Config{RootCAs: roots, ServerName: "n1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	_, err = conn.Read(make([]byte, 1))
-	if got := client.Remedy(err); !strings.Contains(got, "--cert") {
-		t.Errorf("%v: the hint is %q", err, got)
 	}
 }

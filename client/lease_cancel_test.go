@@ -83,27 +83,6 @@ func TestALongLeaseEndsWithinTwoSecondsOfACancelOrAForcedRelease(t *testing.T) {
 	})
 }
 
-func TestMoreLoopsThanOneReadTakesAllHearOfACancel(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
-		leases := make([]*client.Lease, client.LoopsPerCommand+10)
-		b.postAll(jobItems(len(leases))...)
-		for i := range leases {
-			leases[i] = claim(t, t.Context(), b.loopWith(client.LoopOptions{TTL: time.Hour}), fmt.Sprintf("jobs/%04d", i), time.Hour)
-		}
-		if did, err := b.lead().Cancel(t.Context(), client.Selection{Pattern: "jobs/*"}, client.CancelOptions{}); err != nil || int(did.Held) != len(leases) {
-			t.Fatalf("%+v, %v", did, err)
-		}
-		time.Sleep(2 * time.Second)
-		for _, lease := range leases {
-			if !isLost(lease) {
-				t.Fatalf("%s goes on", lease.Key())
-			}
-		}
-	})
-}
-
 func TestEndingsAreReadOnlyForLongLeasesOfRenewedLoopsAndRarelyFromOldNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,8 +1,9 @@
+//go:build medium || long
+
 package client_test
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -92,10 +93,6 @@ func writeOnce(t *testing.T, c *client.Client) {
 	}
 	synctest.Wait()
 	time.Sleep(100 * time.Millisecond)
-}
-
-func anAppend() *boardpb.Command {
-	return &boardpb.Command{Board: "default", IdempotencyKey: rand.Text(), Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/x", Value: []byte("1")}}}
 }
 
 func endpointsAre(t *testing.T, c *client.Client, want ...string) {

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"net"
 	"sync"
@@ -375,4 +376,8 @@ func openLoop(t testing.TB, c *client.Client, opts client.LoopOptions) *client.L
 		t.Fatalf("OpenLoop: %v", err)
 	}
 	return l
+}
+
+func anAppend() *boardpb.Command {
+	return &boardpb.Command{Board: "default", IdempotencyKey: rand.Text(), Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/x", Value: []byte("1")}}}
 }

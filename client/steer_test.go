@@ -12,6 +12,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 func jobItems(n int) []*boardpb.Item {
@@ -102,7 +103,7 @@ func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
 func TestALongListOfKeysStartsNothingBetweenItsPartsEvenIfTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx, items := newJobBoard(t, 3, 4, jobSettings(0, 0)), t.Context(), jobItems(2*client.MaxSelectedKeys)
+		b, ctx, items := newJobBoard(t, 3, 4, jobSettings(0, 0)), t.Context(), jobItems(2*state.MaxSelectedKeys)
 		items = append(items, &boardpb.Item{Key: "jobs/deploy", After: []string{items[0].Key}})
 		b.postAll(items...)
 		idle, granted := b.loop(), make(chan *client.Lease)
@@ -112,7 +113,7 @@ func TestALongListOfKeysStartsNothingBetweenItsPartsEvenIfTheLeaderDies(t *testi
 		}()
 		time.Sleep(time.Second)
 		all := client.Selection{Progress: func(did client.Steered) {
-			if did.Changed == client.MaxSelectedKeys {
+			if did.Changed == state.MaxSelectedKeys {
 				b.cluster.Kill(b.cluster.Leader())
 			}
 			time.Sleep(400 * time.Millisecond) // a slow link

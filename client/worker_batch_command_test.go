@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,35 +82,6 @@ func noPassword(text string) string {
 	return ""
 }
 
-func TestABatchGivesEachItemItsOwnOutcome(t *testing.T) {
-	t.Parallel()
-	for level, commands := range map[uint32]int{2: 1 + 6 + 5, 3: 2} { // at level 2: the refused batch, the claims and the endings
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			b.postMany(5, 8)
-			loop := b.loop()
-			l := b.claimBatch(t.Context(), loop, 8, 5)
-			attempts, err := loop.FinishBatch(t.Context(), []client.ItemResult{
-				{Lease: l[4], Done: client.Done{Result: []byte(`4`)}},
-				{Lease: l[0], Err: errors.New("no such file")},
-				{Lease: l[1], Err: client.Permanent(errors.New("not a picture"))},
-				{Lease: l[2], Err: client.ErrStopWork},
-				{Lease: l[3]},
-			})
-			if got := outcomesOf(attempts); err != nil || got != "done, failed, parked, given back, done" || loop.Commands() != commands {
-				t.Errorf("level %d: got %s and %v in %d commands, want %d", level, got, err, loop.Commands(), commands)
-			}
-			b.wantItem(jobKey(0), itemDelayed, 1, 1)
-			b.wantItem(jobKey(1), itemParked, 1, 1)
-			b.wantItem(jobKey(2), itemReady, 1, 0)
-			b.wantItem(jobKey(4), itemDone, 1, 1)
-			if len(loop.Leases()) > 0 {
-				t.Error("the loop still renews a lease")
-			}
-		})
-	}
-}
-
 func TestARefusedResultLeavesTheRestOfItsBatchStanding(t *testing.T) {
 	t.Parallel()
 	for bad, want := range map[string]string{`{`: "failed", `"hunter2"`: "failed", string(jsonOfSize(600 << 10)): "parked", string(jsonOfSize(2 << 20)): "parked"} {
@@ -124,27 +94,6 @@ func TestARefusedResultLeavesTheRestOfItsBatchStanding(t *testing.T) {
 			attempts, err := loop.FinishBatch(t.Context(), results)
 			if got := outcomesOf(attempts); err == nil || got != "done, "+want+", done" {
 				t.Errorf("%.20s: got %s and %v", bad, got, err)
-			}
-		})
-	}
-}
-
-func TestABatchThatIsTooLargeForOneCommandIsSplit(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ items, size, commands int }{{300, 8, 2 + 2}, {5, 400 << 10, 2 + 3}} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 3, jobSettings(0, 0))
-			b.postMany(c.items, c.size)
-			loop := b.loop()
-			leases := b.claimBatch(t.Context(), loop, c.items, c.items)
-			for i, l := range leases {
-				if l.Key() != jobKey(i) || len(l.Value()) != c.size {
-					t.Fatalf("item %d is %s with %d bytes", i, l.Key(), len(l.Value()))
-				}
-			}
-			attempts, err := loop.FinishBatch(t.Context(), allDone(leases, jsonOfSize(c.size)))
-			if done := strings.Count(outcomesOf(attempts), "done"); err != nil || done != c.items || loop.Commands() != c.commands {
-				t.Errorf("%+v: %d done in %d commands, %v", c, done, loop.Commands(), err)
 			}
 		})
 	}

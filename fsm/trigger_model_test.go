@@ -1,3 +1,5 @@
+//go:build medium || long
+
 package fsm
 
 import (
@@ -29,7 +31,7 @@ type triggerWalk struct {
 func TestTriggersPostWhatANaiveModelOwes(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range *triggerWalks {
+	for seed := range walkSeeds(t, *triggerWalks) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &triggerWalk{triggerOracle: triggerOracle{queueRig: newRoomyQueue(t), items: map[string]*modelItem{}, seen: seen},
 				dice: rand.New(rand.NewPCG(seed, 4)), limit: []int{0, budget.Change, 8 * budget.Change}[seed%3]}

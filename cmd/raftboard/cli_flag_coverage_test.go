@@ -40,7 +40,7 @@ func recordedMain() int {
 	return status
 }
 
-// everyFlagIsRun fails a run of the whole package unless some process was given each documented flag.
+// everyFlagIsRun fails a run of the whole package with the tag medium, unless some process was given each documented flag.
 type everyFlagIsRun struct{ *testing.M }
 
 func (m everyFlagIsRun) Run() int {
@@ -50,7 +50,7 @@ func (m everyFlagIsRun) Run() int {
 		panic(err)
 	}
 	for _, filter := range []string{"test.run", "test.skip", "test.list"} {
-		if flag.Lookup(filter).Value.String() != "" {
+		if !allScripts || flag.Lookup(filter).Value.String() != "" {
 			return m.M.Run()
 		}
 	}

@@ -32,12 +32,12 @@ func TestMain(m *testing.M) {
 	testscript.Main(everyFlagIsRun{m}, map[string]func(){"raftboard": func() { os.Exit(recordedMain()) }})
 }
 
-func TestTranscripts(t *testing.T) { runScripts(t, "testdata/script") }
+func TestTranscripts(t *testing.T) { runScripts(t, selectedScripts(t)) }
 
-func runScripts(t *testing.T, dir string) {
+func runScripts(t *testing.T, files []string) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
-		Dir:                 dir,
+		Files:               files,
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(8 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
 		Setup: func(env *testscript.Env) error {

@@ -285,7 +285,7 @@ func TestWorkersHashEveryFileThoughTheLeaderAndOneOfThemAreKilled(t *testing.T) 
 
 func TestLongTranscripts(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // or the workers would ignore it under nohup
-	runScripts(t, "testdata/script-long")
+	runScripts(t, scriptsIn(t, "testdata/script-long"))
 }
 
 func TestAKilledWaiterHoldsNobodyUp(t *testing.T) {

@@ -1,6 +1,10 @@
 package state
 
-import "github.com/tidwall/btree"
+import (
+	"github.com/tidwall/btree"
+
+	"raftboard/fsm/internal/ordered"
+)
 
 // Only tests need these methods.
 
@@ -9,4 +13,8 @@ func (c *packedMap) Keys() []string       { return (*btree.Map[string, *packed])
 func (c *deadlineTree) Items() []Deadline { return (*btree.BTreeG[Deadline])(c).Items() }
 func (c *sectionMap) Scan(each func(string, *section) bool) {
 	(*btree.Map[string, *section])(c).Scan(each)
+}
+func (c *replacedOrder) Scan(each func(replaced) bool) { (*ordered.List[replaced])(c).Scan(each) }
+func (c *blockMap) Scan(each func(uint64, *orderBlock) bool) {
+	(*btree.Map[uint64, *orderBlock])(c).Scan(each)
 }

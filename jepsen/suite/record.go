@@ -28,7 +28,7 @@ func Record() []report.Found {
 			When: "2026-12-01", How: "register × kill, sim, a hundred times", Commit: "fd0dbc1",
 			What:    "gRPC opened a refused stream again by itself and held its lock meanwhile: a send waited without a bound, and virtual time stood still",
 			Fixed:   "The client sends a stream's first request before it receives, because gRPC holds a lock while it reopens a refused stream.",
-			Command: "go test ./jepsen/cmd/faults -run Recomputed -count 200",
+			Command: "go test -tags medium ./jepsen/cmd/faults -run Recomputed -count 200",
 		},
 		{
 			When: "2026-12-01", How: "retry × one-way,flap,slow,replay, sim", Seed: 9, Commit: "5f36dfa",
@@ -46,7 +46,7 @@ func Record() []report.Found {
 			When: "2026-12-01", How: "register × members and append × corrupt, netns", Seed: 1, Commit: "5a5ab2f",
 			What:    "a client whose every known node had been replaced was unavailable for ever",
 			Fixed:   "A client keeps learning the cluster's nodes, so it outlives all those in its configuration.",
-			Command: "go test ./client -run TestAClientOutlivesEveryNodeOfItsConfig",
+			Command: "go test -tags medium ./client -run TestAClientOutlivesEveryNodeOfItsConfig",
 		},
 		{
 			When: "2026-12-01", How: "append × members,compaction with M22, sim", Seed: 1, Commit: "db50fbb",

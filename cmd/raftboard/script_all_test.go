@@ -1,0 +1,5 @@
+//go:build medium || long
+
+package main
+
+const allScripts = true
