@@ -56,11 +56,10 @@ test)
     RAFTBOARD_BIN=$work/raftboard
     CGO_ENABLED=0 go build -o "$RAFTBOARD_BIN" ./cmd/raftboard
   fi
-  mapfile -t packages < <(git grep --untracked -lE '^//go:build (.* )?deploy\b' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u | grep -vE '/(attachments|landing)$')
   RAFTBOARD_BIN=$(realpath "$RAFTBOARD_BIN")
   export RAFTBOARD_BIN
   # The tests mostly wait, so more packages and tests run at once than there are cores. certrenewal waits longest, and sorts first.
-  go test -tags deploy -count 1 -p 4 -parallel 4 -timeout 20m "${packages[@]}" "${@:2}"
+  go test -tags deploy -count 1 -p 4 -parallel 4 -timeout 20m ./deploy/internal/{certrenewal,containers,machines,memorycap,proxy,runbooks} "${@:2}"
   # These keep the cores busy, which would upset the timing of the others.
   go test -tags deploy -count 1 -parallel 4 -timeout 20m ./deploy/internal/landing "${@:2}"
   go test -tags deploy -count 1 -parallel 12 -timeout 20m ./deploy/internal/attachments "${@:2}"

@@ -1,0 +1,171 @@
+package raftboard_test
+
+import (
+	"go/build"
+	"io/fs"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// stepsOfTiers returns the code of each step of .ci/run that full reaches. The gate is one of them.
+func stepsOfTiers(t *testing.T) map[string]string {
+	script, reached := readPage(t, ".ci/run"), map[string]string{}
+	for names := []string{"full"}; len(names) > 0; names = names[1:] {
+		code := captures(`(?ms)^step_`+names[0]+`\(\)[^\n]*(.*?)^}`, script)
+		if len(code) != 1 {
+			t.Fatalf(".ci/run defines the step %s %d times", names[0], len(code))
+		}
+		reached[names[0]] = code[0]
+		for _, list := range captures(`(?m)^ +(?:run|start_beside) ([a-z0-9 -]+)`, code[0]) {
+			names = append(names, strings.Fields(list)...)
+		}
+	}
+	return reached
+}
+
+func TestEveryStepBelongsToATier(t *testing.T) {
+	reached := stepsOfTiers(t)
+	for _, name := range captures(`(?m)^step_(\S+)\(\)`, readPage(t, ".ci/run")) {
+		if reached[name] == "" && name != "quick" {
+			t.Errorf("no tier runs the step %s: add it to step_gate or step_full in .ci/run", name)
+		}
+	}
+}
+
+// goTest is what one command go test selects.
+type goTest struct {
+	module         string
+	tags, packages []string
+	run, skip      *regexp.Regexp
+}
+
+func parseGoTest(words []string) goTest {
+	c := goTest{module: ".", run: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
+	for i, word := range words[1:] {
+		switch word = strings.Trim(word, `"'`); words[i] {
+		case "-C":
+			c.module = word
+		case "-tags":
+			c.tags = strings.Split(word, ",")
+		case "-run":
+			c.run = regexp.MustCompile(word)
+		case "-skip":
+			c.skip = regexp.MustCompile(word)
+		default:
+			if prefix, list, _ := strings.Cut(strings.TrimSuffix(word, "}"), "{"); within(word, ".") {
+				for name := range strings.SplitSeq(list, ",") {
+					c.packages = append(c.packages, path.Join(c.module, prefix+name))
+				}
+			}
+		}
+	}
+	return c
+}
+
+// builds tells whether the command compiles a file on the machines of CI.
+func (c goTest) builds(t *testing.T, s *source) bool {
+	inPackage := func(p string) bool {
+		return p == s.dir || p == "..." || path.Base(p) == "..." && within(s.dir, path.Dir(p))
+	}
+	if within(s.dir, "cmd/peerbench") != (c.module == "cmd/peerbench") || !slices.ContainsFunc(c.packages, inPackage) {
+		return false
+	}
+	linux := build.Default
+	linux.GOOS, linux.GOARCH, linux.BuildTags = "linux", "amd64", c.tags
+	matches, err := linux.MatchFile(s.dir, path.Base(s.path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return matches
+}
+
+// goTestsOfTiers finds the commands in the steps, and in the scripts that the steps call.
+func goTestsOfTiers(t *testing.T) (commands []goTest) {
+	code := ""
+	for name, step := range stepsOfTiers(t) {
+		if name != "seeds" && name != "s3" { // these repeat tests under other conditions
+			code += step
+		}
+	}
+	const scriptName = `(tools/[\w-]+\.sh)`
+	read := map[string]bool{}
+	for scripts := captures(scriptName, code); len(scripts) > 0; scripts = scripts[1:] {
+		if !read[scripts[0]] {
+			read[scripts[0]] = true
+			text := readPage(t, scripts[0])
+			code, scripts = code+text, append(scripts, captures(`(?m)^\. `+scriptName, text)...)
+		}
+	}
+	code = strings.NewReplacer("\\\n", "", "$compat", "deploy/internal/compat").Replace(code)
+	for _, m := range regexp.MustCompile(`(?m)^[^#\n]*?(?:with_suite (\S+) )?go (test [^#\n]*)`).FindAllStringSubmatch(code, -1) {
+		suite, arguments := m[1], m[2]
+		if suite != "" {
+			readPage(t, ".ci/tests") // so that go test notices a change, and uses no cached result
+			selection, err := exec.CommandContext(t.Context(), "bash", ".ci/tests", suite).CombinedOutput()
+			if err != nil {
+				t.Fatalf(".ci/tests %s: %v\n%s", suite, err, selection)
+			}
+			arguments += " " + string(selection)
+		}
+		commands = append(commands, parseGoTest(strings.Fields(arguments)))
+	}
+	return commands
+}
+
+func TestEveryGoTestBelongsToATier(t *testing.T) {
+	commands := goTestsOfTiers(t)
+	for _, s := range sources(t) {
+		if !s.test {
+			continue
+		}
+		building := slices.DeleteFunc(slices.Clone(commands), func(c goTest) bool { return !c.builds(t, s) })
+		for _, name := range captures(`\nfunc ((?:Test|Fuzz|Example)\w*)\(`, s.text) {
+			runs := func(c goTest) bool { return c.run.MatchString(name) && !c.skip.MatchString(name) }
+			if name != "TestMain" && !slices.ContainsFunc(building, runs) {
+				t.Errorf("no tier runs %s of %s: give the file a build tag from docs/testing.md, or add its package to a step of .ci/run", name, s.path)
+			}
+		}
+	}
+}
+
+func TestEveryOtherTestBelongsToATier(t *testing.T) {
+	steps, dashboard := stepsOfTiers(t), readPage(t, "tools/ui/dashboard.test.ts")
+	if !strings.Contains(steps["python"], "'tools/python.sh test'") || !strings.Contains(steps["ui"], "tools/ui.sh test\n") {
+		t.Error("the steps python and ui must run their suites without a filter")
+	}
+	err := filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		file = filepath.ToSlash(file)
+		if d.IsDir() && file != "." && (d.Name()[0] == '.' || d.Name() == "node_modules" || file == "deploy/internal/compat/testdata") {
+			return filepath.SkipDir
+		}
+		switch path.Ext(file) {
+		case ".txtar":
+			if dir := path.Dir(file); dir != "cmd/raftboard/testdata/script" && dir != "cmd/raftboard/testdata/script-long" {
+				t.Errorf("no tier runs %s: move it to cmd/raftboard/testdata/script", file)
+			}
+		case ".py":
+			if strings.Contains(readPage(t, file), "def test_") && !strings.HasPrefix(file, "client/python/tests/test_") {
+				t.Errorf("no tier runs the tests of %s: move them to client/python/tests/test_NAME.py", file)
+			}
+		case ".ts", ".js":
+			text := readPage(t, file)
+			groups := captures(`export (?:async )?function (\w+Tests)\(`, text)
+			called := len(groups) > 0 && !slices.ContainsFunc(groups, func(name string) bool { return !strings.Contains(dashboard, "\n"+name+"(") })
+			if len(captures(`(?m)^\s*(test|it)\(`, text)) > 0 && text != dashboard && !called {
+				t.Errorf("no tier runs the tests of %s: put them in a function NAMETests, and call it in tools/ui/dashboard.test.ts", file)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
