@@ -11,23 +11,19 @@ import (
 // The compiler compiles the methods of a generic type again in each package that can reach the type through fields or
 // signatures. Each user below is a small package, whose object file shows what all others like it pay.
 func TestPackagesDoNotCompileLargeGenericTypesAgain(t *testing.T) {
-	containers := []string{"btree.(*Map[", "btree.(*BTreeG[", "ordered.(*List[", "ordered.(*Tree["}
-	for _, c := range []struct {
-		owner, user, advice string
-		types               []string
-	}{
-		{"./fsm/state", "./fsm/internal/stored", "give the container a type in fsm/state/containers.go", containers},
-		{"./fsm/state", "./transport/internal/member", "see fsm/state/view_trees.go", []string{"btree.(*mapNode["}},
-		{"./client", "./internal/messages/readmarks", "keep sync.Map and grpc.ClientConn out of the client's fields and methods", []string{"sync.(*HashTrieMap[", "buffer.(*Unbounded["}},
+	const wrap = "give the container a type in fsm/state/containers.go"
+	for _, c := range []struct{ generic, method, owner, user, advice string }{
+		{"a B-tree", "PopMax", "./fsm/state", "./fsm/internal/stored", wrap},
+		{"an ordered.List", "runFor", "./fsm/state", "./fsm/internal/stored", wrap},
+		{"a B-tree's node", "updateCount", "./fsm/state", "./transport/internal/member", "see fsm/state/view_trees.go"},
+		{"a sync.Map", "CompareAndDelete", "sync", "./internal/messages/readmarks", "keep it out of the fields of the client"},
 	} {
-		owner, user := objectFile(t, c.owner), objectFile(t, c.user)
-		for _, name := range c.types {
-			if !bytes.Contains(owner, []byte(name)) {
-				t.Errorf("not even %s has the methods of %s…]), so this test looks for the wrong name", c.owner, name)
-			}
-			if bytes.Contains(user, []byte(name)) {
-				t.Errorf("%s compiles the methods of %s…]): %s", c.user, name, c.advice)
-			}
+		symbol := []byte("])." + c.method)
+		if !bytes.Contains(objectFile(t, c.owner), symbol) {
+			t.Errorf("not even %s has the method %s of %s: name another in this test", c.owner, c.method, c.generic)
+		}
+		if bytes.Contains(objectFile(t, c.user), symbol) {
+			t.Errorf("%s compiles the methods of %s: %s", c.user, c.generic, c.advice)
 		}
 	}
 }

@@ -47,7 +47,7 @@ type goTest struct {
 func parseGoTest(words []string) goTest {
 	c := goTest{module: ".", run: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
 	for i, word := range words[1:] {
-		switch word = strings.Trim(word, `"'`); words[i] {
+		switch word = strings.Trim(word, "'"); words[i] {
 		case "-C":
 			c.module = word
 		case "-tags":
@@ -84,9 +84,8 @@ func (c goTest) builds(t *testing.T, s *source) bool {
 	return matches
 }
 
-// goTestsOfTiers finds the commands in the steps, and in the scripts that the steps call.
-func goTestsOfTiers(t *testing.T) (commands []goTest) {
-	code := ""
+// codeOfTiers joins the steps and the scripts that they call.
+func codeOfTiers(t *testing.T) (code string) {
 	for name, step := range stepsOfTiers(t) {
 		if name != "seeds" && name != "s3" { // these repeat tests under other conditions
 			code += step
@@ -101,8 +100,11 @@ func goTestsOfTiers(t *testing.T) (commands []goTest) {
 			code, scripts = code+text, append(scripts, captures(`(?m)^\. `+scriptName, text)...)
 		}
 	}
-	code = strings.NewReplacer("\\\n", "", "$compat", "deploy/internal/compat").Replace(code)
-	for _, m := range regexp.MustCompile(`(?m)^[^#\n]*?(?:with_suite (\S+) )?go (test [^#\n]*)`).FindAllStringSubmatch(code, -1) {
+	return strings.NewReplacer("\\\n", "", `"`, "", "$compat", "deploy/internal/compat").Replace(code)
+}
+
+func goTestsOfTiers(t *testing.T) (commands []goTest) {
+	for _, m := range regexp.MustCompile(`(?m)^[^#\n]*?(?:with_suite (\S+) )?go (test [^#\n]*)`).FindAllStringSubmatch(codeOfTiers(t), -1) {
 		suite, arguments := m[1], m[2]
 		if suite != "" {
 			readPage(t, ".ci/tests") // so that go test notices a change, and uses no cached result
@@ -134,7 +136,7 @@ func TestEveryGoTestBelongsToATier(t *testing.T) {
 }
 
 func TestEveryOtherTestBelongsToATier(t *testing.T) {
-	steps, dashboard := stepsOfTiers(t), readPage(t, "tools/ui/dashboard.test.ts")
+	steps, code, dashboard := stepsOfTiers(t), codeOfTiers(t), readPage(t, "tools/ui/dashboard.test.ts")
 	if !strings.Contains(steps["python"], "'tools/python.sh test'") || !strings.Contains(steps["ui"], "tools/ui.sh test\n") {
 		t.Error("the steps python and ui must run their suites without a filter")
 	}
@@ -159,8 +161,8 @@ func TestEveryOtherTestBelongsToATier(t *testing.T) {
 			text := readPage(t, file)
 			groups := captures(`export (?:async )?function (\w+Tests)\(`, text)
 			called := len(groups) > 0 && !slices.ContainsFunc(groups, func(name string) bool { return !strings.Contains(dashboard, "\n"+name+"(") })
-			if len(captures(`(?m)^\s*(test|it)\(`, text)) > 0 && text != dashboard && !called {
-				t.Errorf("no tier runs the tests of %s: put them in a function NAMETests, and call it in tools/ui/dashboard.test.ts", file)
+			if len(captures(`(?m)^\s*(test|it)\(`, text)) > 0 && !called && !regexp.MustCompile(` node (.* )?`+regexp.QuoteMeta(d.Name())).MatchString(code) {
+				t.Errorf("no tier runs the tests of %s: run it with node from a step of .ci/run, or call its NAMETests in tools/ui/dashboard.test.ts", file)
 			}
 		}
 		return nil

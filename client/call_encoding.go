@@ -59,11 +59,9 @@ func encodingError(request proto.Message, err error) error {
 }
 
 // checkUnary applies checkEncoding to every unary call.
-func checkUnary(c *Client) grpc.UnaryClientInterceptor {
-	return func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-		if err := c.checkEncoding(request.(proto.Message)); err != nil {
-			return err
-		}
-		return invoke(ctx, method, request, reply, conn, opts...)
+func (c *Client) checkUnary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	if err := c.checkEncoding(request.(proto.Message)); err != nil {
+		return err
 	}
+	return invoke(ctx, method, request, reply, conn, opts...)
 }

@@ -30,7 +30,7 @@ func (e *endpoint) bulk() (*bulkLink, error) {
 		return e.files, nil
 	}
 	link := &bulkLink{}
-	conn, err := dialEndpoint(e, &link.meter, func(error, bool) {}, grpc.WithIdleTimeout(time.Minute),
+	conn, err := e.dial(&link.meter, func(error, bool) {}, grpc.WithIdleTimeout(time.Minute),
 		grpc.WithReadBufferSize(256<<10), grpc.WithWriteBufferSize(256<<10),
 		grpc.WithDefaultCallOptions(grpc.MaxRetryRPCBufferSize(0))) // see attempt
 	if err != nil {

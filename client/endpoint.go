@@ -34,8 +34,7 @@ const (
 	pingTimeout = 5 * time.Second
 )
 
-// connection is a *grpc.ClientConn, or its counterpart inside a node. Fields and methods name only this interface,
-// or each package that uses a Client would compile the generic types inside gRPC again.
+// connection is a *grpc.ClientConn, or its counterpart inside a node.
 type connection interface {
 	grpc.ClientConnInterface
 	Connect()
@@ -98,12 +97,11 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 }
 
 // newConn makes a connection to the endpoint's address. failed is told why a dial or a handshake has failed.
-func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (connection, error) {
-	return dialEndpoint(e, meter, failed, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
+func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred bool)) (*grpc.ClientConn, error) {
+	return e.dial(meter, failed, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
 }
 
-// dialEndpoint is no method, because a DialOption leads the compiler to grpc.ClientConn.
-func dialEndpoint(e *endpoint, meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (connection, error) {
+func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	c, addr := e.c, e.addr
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(opts, // an IPv6 zone has a %
 		grpc.WithTransportCredentials(meter.Under(c.transportCredentials(func(err error) { failed(err, true) }))),
@@ -114,8 +112,8 @@ func dialEndpoint(e *endpoint, meter *transfer.Meter, failed func(err error, bar
 			}
 			return nc, err
 		}),
-		tokenOption(c.tokens()),
-		grpc.WithUnaryInterceptor(checkUnary(c)),
+		c.tokens().option(),
+		grpc.WithUnaryInterceptor(c.checkUnary),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // retries live in do.go alone
 		grpc.WithConnectParams(grpc.ConnectParams{

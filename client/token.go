@@ -40,8 +40,8 @@ func (t tokens) current() (string, error) {
 	return text, nil
 }
 
-// tokenOption has gRPC send the token with each call and each new stream, if there is one.
-func tokenOption(t tokens) grpc.DialOption {
+// option has gRPC send the token with each call and each new stream, if there is one.
+func (t tokens) option() grpc.DialOption {
 	if !t.given() {
 		return grpc.EmptyDialOption{}
 	}
