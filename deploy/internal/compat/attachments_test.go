@@ -15,9 +15,10 @@ import (
 
 	"raftboard/deploy/localcluster"
 	"raftboard/fsm"
+	"raftboard/fsm/state"
 )
 
-func TestAReleasedWorkerNeitherRunsNorAwaitsAnItemWithFiles(t *testing.T) {
+func TestAReleasedWorkerRunsOrAwaitsAnItemWithFilesOnlyIfItKnowsAttachments(t *testing.T) {
 	t.Parallel()
 	ports, releasePorts, err := localcluster.ReservePorts(1)
 	t.Cleanup(releasePorts)
@@ -53,8 +54,12 @@ func TestAReleasedWorkerNeitherRunsNorAwaitsAnItemWithFiles(t *testing.T) {
 			err = worker.Wait()
 		}
 		cancel()
-		if done := c.run(newBinary, "results "+queue+"-*"); err != nil || !strings.Contains(done, "-plain") || strings.Contains(done, "-files") {
-			t.Errorf("the %s worker ended with %v, and should have done only the plain item:\n%s\n%s", name, err, out, done)
+		done, knowsFiles := c.run(newBinary, "results "+queue+"-*"), oldLevel() >= state.Level4
+		if err != nil || !strings.Contains(done, "-plain") || strings.Contains(done, "-files") != knowsFiles {
+			t.Errorf("the %s worker ended with %v, and should have done the plain item, and the other only from 0.4.0 on:\n%s\n%s", name, err, out, done)
+		}
+		if knowsFiles {
+			continue
 		}
 		if out, err := c.try(oldBinary, "claim "+queue+"-files"); err == nil {
 			t.Errorf("a claim by key got the item: %s", out)

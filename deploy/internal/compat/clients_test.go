@@ -39,6 +39,7 @@ func (c *cluster) newOperations() (errs []error) {
 		2: {Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/z-enqueued", Value: []byte("1"), DelayMs: 1}}}}},
 		3: {Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/z-limited", MaxAttempts: 2}}},
 		4: {Op: &boardpb.Command_TriggerAdd{TriggerAdd: &boardpb.TriggerAdd{Name: "z", On: "claims/z-*", Post: "claims/zz-", Existing: true}}},
+		5: nil,
 	}
 	for level := oldLevel() + 1; level <= fsm.MaxLevel; level++ {
 		command, listed := commands[level]

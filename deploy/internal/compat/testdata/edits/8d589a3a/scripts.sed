@@ -1,0 +1,13 @@
+# Edits to the command-line scripts of this release and of earlier ones. Each needs a reason.
+
+# A new cluster is at the highest level that its binary knows.
+s/^stdout '^FEATURE LEVEL 4\$'$/stdout '^FEATURE LEVEL [5-9]$'/
+s/^stdout '"level":4,/stdout '"level":[5-9],/
+s/^until 'level=4' /until 'level=[5-9]' /
+s/knows the feature levels 1 to 4, not 99/knows the feature levels 1 to \\d, not 99/
+
+# These scripts read a node's own files with the old binary, which can do so only while the level is held.
+/--max-feature-level/!{
+/^serve serving .* --backup-keep 1000 --backup-dir copies$/s/$/ --max-feature-level 4/
+/^serve 'serving' --data-dir d .* --tls-cert n1.crt /s/$/ --max-feature-level 4/
+}
