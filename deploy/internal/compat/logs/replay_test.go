@@ -1,14 +1,10 @@
-//go:build compat
-
 package logs
 
 import (
 	"bytes"
-	"encoding/gob"
+	"crypto/sha256"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -20,50 +16,35 @@ import (
 	"raftboard/fsm/state"
 )
 
-// recording is a log with one command in each entry, and what the released state machine made of it.
+// recording is a log, and what the released state machine made of it.
 type recording struct {
+	Name          string // only in a stored one
 	Log           []*raft.Log
-	Results       [][]byte
+	Results       [][][]byte // for each entry, the answers to its commands
 	Served        [][][]byte // for each entry, the answers to the waits that it ended
-	Digests       [][16]byte
-	Halfway, Last []byte // snapshots
+	Digests       [][]byte   // a stored recording has only their first bytes, and a long one lacks most
+	Halfway, Last []byte     // the SHA-256 of two snapshots
 }
 
-func TestReleasedLogsReplayAsTheyRan(t *testing.T) {
-	dir := os.Getenv("COMPAT_RECORDINGS")
-	if dir == "" {
-		t.Fatal("this test needs the recordings of a release: run tools/compat.sh logs")
+// check replays the log on a leader, and its second half on a follower that starts from a snapshot.
+func (rec *recording) check(t *testing.T) {
+	var served []state.Served
+	var halfway []byte
+	leader := fsm.New(fsm.Options{Served: func(more []state.Served) { served = append(served, more...) }})
+	for i := range rec.Log {
+		if i == len(rec.Log)/2 {
+			halfway = releasedSnapshot(t, leader, rec.Halfway)
+		}
+		served = nil
+		rec.replay(t, leader, i)
+		rec.wantServed(t, served, i)
 	}
-	files, err := os.ReadDir(dir)
-	must(t, err)
-	if len(files) < 300 {
-		t.Fatalf("only %d logs were recorded", len(files))
-	}
-	for _, file := range files {
-		t.Run(file.Name(), func(t *testing.T) {
-			t.Parallel()
-			data, err := os.ReadFile(filepath.Join(dir, file.Name()))
-			must(t, err)
-			var rec recording
-			must(t, gob.NewDecoder(bytes.NewReader(data)).Decode(&rec))
+	releasedSnapshot(t, leader, rec.Last)
 
-			var served []state.Served
-			leader := fsm.New(fsm.Options{Served: func(more []state.Served) { served = append(served, more...) }})
-			for i := range rec.Log {
-				served = nil
-				rec.replay(t, leader, i)
-				rec.wantServed(t, served, i)
-			}
-			if !bytes.Equal(snapshotOf(t, leader), rec.Last) {
-				t.Error("the snapshot differs from that of the released binary, which must be able to read it")
-			}
-
-			follower := fsm.New(fsm.Options{Unheard: func() bool { return true }})
-			must(t, follower.Restore(io.NopCloser(bytes.NewReader(rec.Halfway))))
-			for i := len(rec.Log) / 2; i < len(rec.Log); i++ {
-				rec.replay(t, follower, i)
-			}
-		})
+	follower := fsm.New(fsm.Options{Unheard: func() bool { return true }})
+	must(t, follower.Restore(io.NopCloser(bytes.NewReader(halfway))))
+	for i := len(rec.Log) / 2; i < len(rec.Log); i++ {
+		rec.replay(t, follower, i)
 	}
 }
 
@@ -76,11 +57,22 @@ func must(t *testing.T, err error) {
 
 func (rec *recording) replay(t *testing.T, machine *fsm.FSM, i int) {
 	t.Helper()
-	got, want := machine.Apply(rec.Log[i]).(*fsm.Applied).Results[0], &boardpb.Result{}
-	must(t, proto.Unmarshal(rec.Results[i], want))
-	// A follower makes no results.
-	if digest := machine.View().Digest(); digest != rec.Digests[i] || got != nil && decision(got) != decision(want) {
-		rec.differs(t, i, fmt.Sprintf("%x %v", rec.Digests[i], want), fmt.Sprintf("%x %v", digest, got))
+	results := machine.Apply(rec.Log[i]).(*fsm.Applied).Results
+	if len(results) != len(rec.Results[i]) {
+		rec.differs(t, i, fmt.Sprint(len(rec.Results[i]), " results"), fmt.Sprint(len(results), " results"))
+	}
+	for n, got := range results {
+		if got == nil { // a follower makes no results
+			continue
+		}
+		want := &boardpb.Result{}
+		must(t, proto.Unmarshal(rec.Results[i][n], want))
+		if decision(got) != decision(want) {
+			rec.differs(t, i, want.String(), got.String())
+		}
+	}
+	if digest := machine.View().Digest(); !bytes.HasPrefix(digest[:], rec.Digests[i]) {
+		rec.differs(t, i, fmt.Sprintf("the digest starts with %x", rec.Digests[i]), fmt.Sprintf("the digest is %x after %v", digest, results))
 	}
 }
 
@@ -113,14 +105,16 @@ func decision(r *boardpb.Result) string {
 	tally := r.GetTally()
 	text := fmt.Sprintln(r.GetOutcome(), r.GetCode(), r.GetRev(), r.GetKey(), r.GetVersion(), r.GetGeneration(), r.GetReplayed(), string(r.GetValue()),
 		tally.GetPosted(), tally.GetExisting(), tally.GetDifferent(), tally.GetPurged(), tally.GetPurgedResults(), tally.GetNeeded(),
-		tally.GetRestored(), tally.GetChanged(), tally.GetDependents(), tally.GetHeld(), tally.GetForbidden(), tally.GetSkipped())
+		tally.GetRestored(), tally.GetChanged(), tally.GetDependents(), tally.GetHeld(), tally.GetForbidden(), tally.GetSkipped(),
+		tally.GetDone(), tally.GetOutdated())
 	for _, part := range r.GetResults() {
 		text += decision(part)
 	}
 	return text
 }
 
-func snapshotOf(t *testing.T, machine *fsm.FSM) []byte {
+// releasedSnapshot takes a snapshot, which must have the same bytes as the one that the release took.
+func releasedSnapshot(t *testing.T, machine *fsm.FSM, wantSum []byte) []byte {
 	t.Helper()
 	snapshot, err := machine.Snapshot()
 	must(t, err)
@@ -133,5 +127,8 @@ func snapshotOf(t *testing.T, machine *fsm.FSM) []byte {
 	must(t, err)
 	data, err := io.ReadAll(reader)
 	must(t, err)
+	if sum := sha256.Sum256(data); !bytes.Equal(sum[:], wantSum) {
+		t.Fatal("the snapshot differs from that of the release, which must be able to read it: store what is new from a higher feature level on")
+	}
 	return data
 }

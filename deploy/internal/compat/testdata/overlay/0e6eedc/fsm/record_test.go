@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/gob"
 	"fmt"
 	"os"
@@ -19,9 +20,9 @@ import (
 // recording mirrors the type of that name in the package logs of the new tree.
 type recording struct {
 	Log           []*raft.Log
-	Results       [][]byte
+	Results       [][][]byte
 	Served        [][][]byte
-	Digests       [][16]byte
+	Digests       [][]byte
 	Halfway, Last []byte
 }
 
@@ -97,7 +98,7 @@ func record(t *testing.T, name string, log []*raft.Log) {
 		var batch boardpb.Batch
 		check(t, proto.Unmarshal(entry.Data, &batch))
 		// The tests ask for levels that no released leader proposes.
-		if batch.Commands[0].GetLevel().GetLevel() <= MaxLevel {
+		if len(batch.Commands) == 0 || batch.Commands[0].GetLevel().GetLevel() <= MaxLevel {
 			rec.Log = append(rec.Log, entry)
 		}
 	}
@@ -107,20 +108,24 @@ func record(t *testing.T, name string, log []*raft.Log) {
 			served = append(served, mustMarshal(t, wait.R))
 		}
 	}})
-	snapshot := func() []byte {
-		var buf bytes.Buffer
-		check(t, writeView(&buf, machine.View()))
-		return buf.Bytes()
+	snapshotSum := func() []byte {
+		sum := sha256.New()
+		check(t, writeView(sum, machine.View()))
+		return sum.Sum(nil)
 	}
 	for i, entry := range rec.Log {
 		if i == len(rec.Log)/2 {
-			rec.Halfway = snapshot()
+			rec.Halfway = snapshotSum()
 		}
-		rec.Results = append(rec.Results, mustMarshal(t, machine.Apply(entry).(*Applied).Results[0]))
-		rec.Digests = append(rec.Digests, machine.View().Digest())
+		var results [][]byte
+		for _, r := range machine.Apply(entry).(*Applied).Results {
+			results = append(results, mustMarshal(t, r))
+		}
+		digest := machine.View().Digest()
+		rec.Results, rec.Digests = append(rec.Results, results), append(rec.Digests, digest[:])
 		rec.Served, served = append(rec.Served, served), nil
 	}
-	rec.Last = snapshot()
+	rec.Last = snapshotSum()
 	var buf bytes.Buffer
 	check(t, gob.NewEncoder(&buf).Encode(rec))
 	check(t, os.WriteFile(filepath.Join(os.Getenv("COMPAT_RECORDINGS"), name), buf.Bytes(), 0o600))

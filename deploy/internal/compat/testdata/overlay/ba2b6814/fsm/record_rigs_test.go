@@ -11,7 +11,7 @@ import (
 
 // TestCompatRecordsRigs records the release's own random walks, and its tests that cross a bound.
 func TestCompatRecordsRigs(t *testing.T) {
-	for name, test := range map[string]func(*testing.T){
+	recordRigs(t, map[string]func(*testing.T){
 		"queue":            TestTheQueueKeepsItsInvariantsUnderRandomOperations,
 		"steering":         TestSteeringKeepsTheInvariantsOfTheQueueUnderRandomOperations,
 		"retry-in-steps":   TestARetryInManyStepsNeverLetsAnItemRunBeforeItsPrerequisite,
@@ -31,10 +31,15 @@ func TestCompatRecordsRigs(t *testing.T) {
 		"budget-rise":      TestAnUpgradedClusterKeepsItsSettingsAndRoomForWhatItHolds,
 		"budget-restore":   TestABoardThatFillsTheBudgetIsRestoredIntoAnEmptyClusterButNotIntoAFullOne,
 		"budget-parts":     TestThePartsOfARestoreEndAtTheBudget,
-	} {
-		before := rigsRecorded.Load()
+	})
+}
+
+// recordRigs runs tests and records their rigs. The name of its caller must start with TestCompatRecordsRigs.
+func recordRigs(t *testing.T, tests map[string]func(*testing.T)) {
+	for name, test := range tests {
+		rigsRecorded.Store(0)
 		t.Run(name, func(t *testing.T) { t.Run("rig", test) })
-		if rigsRecorded.Load() == before {
+		if rigsRecorded.Load() == 0 {
 			t.Errorf("%s left no log: check that recorder.sed fits this release", name)
 		}
 	}
@@ -44,8 +49,8 @@ var rigsRecorded atomic.Int64
 
 // keep adds an entry to the rig's log, which is recorded when the test ends. recorder.sed makes the rig call it.
 func (r *rig) keep(entry *raft.Log) *raft.Log {
-	name, wanted := strings.CutPrefix(r.t.Name(), "TestCompatRecordsRigs/")
-	if r.kept = append(r.kept, entry); wanted && entry.Index == 1 {
+	caller, name, _ := strings.Cut(r.t.Name(), "/")
+	if r.kept = append(r.kept, entry); strings.HasPrefix(caller, "TestCompatRecordsRigs") && entry.Index == 1 {
 		name = fmt.Sprint(strings.ReplaceAll(name, "/", "-"), "-", rigsRecorded.Add(1))
 		r.t.Cleanup(func() { record(r.t.(*testing.T), name, r.kept) })
 	}
