@@ -1,24 +1,35 @@
 #!/usr/bin/env bash
-# Checks this tree against each release in tools/common.sh, which it builds from git history (docs/testing.md).
+# Checks this tree against each release in tools/common.sh (docs/testing.md). These commands read the stored fixtures:
+#   tools/compat.sh fixtures        data, backups, every API and the long logs; go test ./... replays the short ones
+#   tools/compat.sh api             only the Go API, the protocol, the command line and the names of the Python package
+# The others build the releases from git history. FLAGS go to go test, unless a line says otherwise.
 #   tools/compat.sh                 every check
-#   tools/compat.sh api             only the Go API and the protocol
-#   tools/compat.sh logs [FLAGS]    only the replay of logs; FLAGS go to go test
-#   tools/compat.sh test [FLAGS]    only data, backups, the upgrade, the command line and the Go client; FLAGS go to go test
-#   tools/compat.sh faces [FLAGS]   only HTTP, MCP and the names of the Python package; FLAGS go to go test
-#   tools/compat.sh python [FLAGS]  only the released Python client's own tests; FLAGS go to pytest
+#   tools/compat.sh upgrade [FLAGS] a rolling upgrade from the newest release
+#   tools/compat.sh logs [FLAGS]    the replay of all logs that a release records, of which the stored ones are a sample
+#   tools/compat.sh test [FLAGS]    data, backups, the upgrade, the command line and the Go client
+#   tools/compat.sh faces [FLAGS]   HTTP and MCP
+#   tools/compat.sh python [FLAGS]  the released Python client's own tests; FLAGS go to pytest
+#   tools/compat.sh store [PARTS]   makes the fixtures of $RELEASE, or only these parts of them: logs, data, api
 #   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, or at once with TOGETHER=1, $ROUNDS times; FLAGS go to bench
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
 # RELEASE=0.2.0 leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
+. tools/fixtures.sh
 
-testdata=deploy/internal/compat/testdata
+compat=deploy/internal/compat
+testdata=$compat/testdata
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # The released tests know nothing of profiles, and must not find the developer's.
 unset RAFTBOARD_PROFILE
 export RAFTBOARD_CONFIG_DIR=$scratch/config
+
+fail() {
+  echo "$*" >&2
+  exit 1
+}
 
 # once PATH COMMAND... has COMMAND make the file or directory that its last argument names, and keeps that as PATH.
 once() {
@@ -33,6 +44,21 @@ once() {
 }
 
 checksum() { find "$@" -type f | LC_ALL=C sort | xargs tail -n +1 | cksum | cut -d' ' -f1; }
+
+# refresh_tree unpacks the release again if its overlays or edits have changed. The path stays the same, because it is
+# a part of the keys in Go's build cache.
+refresh_tree() {
+  local sum
+  sum=$(checksum "$testdata"/{overlay,edits} cmd/raftboard/ports_test.go)
+  mkdir -p "$cache"
+  (
+    flock 9
+    [ ! -e "$old/.unpacked-$sum" ] || exit 0
+    rm -rf "$old"
+    unpack "$old"
+    touch "$old/.unpacked-$sum"
+  ) 9>"$old.lock"
+}
 
 # unpack DIR makes the tree of the release. It gets the overlays of itself and of earlier releases, and then
 # the edits of itself and of later ones.
@@ -67,56 +93,48 @@ record() {
     -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
 }
 
-describe_api() { (cd "$old" && apidiff -m -w "$1" raftboard); }
-
-check_api() {
-  packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf
-  # FILE is the strictest set of rules. Unlike WIRE_JSON it also notices a deleted RPC or message.
-  buf breaking --against "$old" --config '{"version":"v2","modules":[{"path":".","excludes":["tools"]}],"breaking":{"use":["FILE"]}}'
-
-  local version=0.0.0-20261014143641-f0251eb4aa3e
-  go_tool apidiff $version golang.org/x/exp/cmd/apidiff
-  local old_api=$cache/api-$release-$version
-  once "$old_api" describe_api
-  [ -e "$scratch/new.api" ] || apidiff -m -w "$scratch/new.api" raftboard
-  apidiff -m -incompatible "$old_api" "$scratch/new.api" >"$scratch/changes"
-  # apidiff exits with 0 whatever it finds. MaxLevel is meant to rise.
-  if grep -vE '^- \./fsm(/pb)?\.MaxLevel: value changed' "$scratch/changes"; then
-    echo "these changes break programs written against $number: keep the old names and add new ones beside them" >&2
-    exit 1
-  fi
-  echo "the Go API and the protocol are compatible with $number"
+# record_once sets $recordings. The overlay of a later release does not make an earlier one record again.
+record_once() {
+  recordings=$cache/logs-$release-$(cd "$old" && checksum fsm/*_test.go fsm/testdata/*.txt)
+  once "$recordings" record
 }
 
 check_logs() {
-  local recordings
-  recordings=$cache/logs-$release-$(checksum "$testdata"/overlay/*/fsm "$testdata"/edits/*/recorder.sed)
-  once "$recordings" record
-  COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 -timeout 90m ./deploy/internal/compat/logs "$@"
+  record_once
+  RELEASE=$number COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 -timeout 90m "./$compat/logs" "$@"
 }
 
-build_both() {
-  once "$binary" build
-  export COMPAT_OLD_BINARY=$binary COMPAT_NEW_BINARY=${RAFTBOARD_BIN:-$scratch/new}
+build_new() {
+  export COMPAT_NEW_BINARY=${RAFTBOARD_BIN:-$scratch/new}
   [ -e "$COMPAT_NEW_BINARY" ] || go build -o "$scratch/new" ./cmd/raftboard
   COMPAT_NEW_BINARY=$(realpath "$COMPAT_NEW_BINARY")
 }
 
+build_both() {
+  once "$binary" build
+  export COMPAT_OLD_BINARY=$binary
+  build_new
+}
+
+old_level() { git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4; }
+
 check_behaviour() {
   build_both
-  COMPAT_OLD_TREE=$old COMPAT_OLD_LEVEL=$(git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4) \
-    go test -vet=off -tags compat -count 1 -parallel 6 -timeout 20m ./deploy/internal/compat "$@"
+  COMPAT_OLD_TREE=$old COMPAT_OLD_LEVEL=$(old_level) go test -vet=off -tags compat -count 1 -parallel 6 -timeout 20m "./$compat" "$@"
+}
+
+check_upgrade() {
+  check_behaviour -run '^TestARollingUpgrade' "$@" | tee "$scratch/upgrade.log"
+  ! grep -qF 'no tests to run' "$scratch/upgrade.log" || fail "no upgrade was tested: correct the test's name in tools/compat.sh"
 }
 
 # The first release has neither an HTTP port nor a Python client.
-has_faces() { [ -d "$old/client/python" ]; }
+has_faces() { [ "$number" != "${release_numbers[0]}" ]; }
 
 check_faces() {
   has_faces || return 0
-  python_tools
-  python -B deploy/internal/compat/faces/python_api.py "$old/client/python/src" client/python/src
   build_both
-  go test -vet=off -tags compat -count 1 ./deploy/internal/compat/faces "$@"
+  go test -vet=off -tags compat -count 1 "./$compat/faces" "$@"
 }
 
 check_python() {
@@ -132,7 +150,7 @@ check_python() {
 # so that they meet the same noise. A figure is the geometric mean of the rounds' ratios, plus and minus two standard errors.
 # From about 20 rounds on, that is a 95 % interval.
 compare_speed() {
-  hash jq || { echo "install jq, which computes the ratios" >&2; exit 1; }
+  hash jq || fail "install jq, which computes the ratios"
   build_both
   local round first sides=(OLD NEW)
   for round in $(seq "${ROUNDS:-20}"); do
@@ -160,25 +178,47 @@ bench() {
     jq --arg side "$1" --arg round "$2" '. + {$side, $round}' >"$scratch/bench-$1-$2"
 }
 
-if [[ ! ${1:-all} =~ ^(all|api|logs|test|faces|python|speed|binary)$ || " ${release_numbers[*]} " != *" ${RELEASE:-${release_numbers[0]}} "* ]]; then
-  echo "usage: [RELEASE=NUMBER] tools/compat.sh [api | binary | logs|test|faces|python|speed [FLAGS]]; the releases are ${release_numbers[*]}" >&2
-  exit 2
-fi
-for index in "${!releases[@]}"; do
-  release=${releases[index]} number=${release_numbers[index]}
-  [ "$number" = "${RELEASE:-$number}" ] || continue
+print_binary() {
+  once "$binary" build
+  echo "$binary"
+}
+
+# each_release COMMAND... runs COMMAND for each chosen release, with the variables that describe it.
+each_release() {
+  local index release number old binary fixtures
+  for index in "${!releases[@]}"; do
+    release=${releases[index]} number=${release_numbers[index]}
+    [ "$number" = "${RELEASE:-$number}" ] || continue
+    old=$cache/tree-$release binary=$cache/released-$release.bin fixtures=$PWD/$testdata/releases/$number
+    "$@"
+  done
+}
+
+with_tree() {
   echo "-- against $number (${SECONDS}s)" >&2
-  old=$cache/tree-$release-$(checksum "$testdata" cmd/raftboard/ports_test.go)
-  binary=$cache/released-$release.bin
-  once "$old" unpack
-  case ${1:-all} in
-    api) check_api ;;
-    logs) check_logs "${@:2}" ;;
-    test) check_behaviour "${@:2}" ;;
-    faces) check_faces "${@:2}" ;;
-    python) check_python "${@:2}" ;;
-    speed) compare_speed "${@:2}" ;;
-    binary) once "$binary" build; echo "$binary" ;;
-    all) check_api; check_logs; check_behaviour; check_faces; check_python ;;
-  esac
-done
+  refresh_tree
+  "$@"
+}
+
+usage() {
+  echo "usage: [RELEASE=NUMBER] tools/compat.sh [fixtures | api | binary | store [PARTS] | upgrade|logs|test|faces|python|speed [FLAGS]]" >&2
+  echo "The releases are ${release_numbers[*]}." >&2
+  exit 2
+}
+
+[[ -z ${RELEASE:-} || " ${release_numbers[*]} " == *" $RELEASE "* ]] || usage
+case ${1:-all} in
+  fixtures) check_fixtures ;;
+  api) check_api ;;
+  upgrade) RELEASE=${RELEASE:-${release_numbers[-1]}} each_release with_tree check_upgrade "${@:2}" ;;
+  logs | faces | python) each_release with_tree "check_$1" "${@:2}" ;;
+  test) each_release with_tree check_behaviour "${@:2}" ;;
+  store) each_release with_tree store_fixtures "${@:2}" ;;
+  speed) each_release with_tree compare_speed "${@:2}" ;;
+  binary) each_release with_tree print_binary ;;
+  all)
+    check_fixtures
+    for check in logs behaviour faces python; do each_release with_tree "check_$check"; done
+    ;;
+  *) usage ;;
+esac

@@ -1,3 +1,3 @@
-// Package faces compares a node of this tree with a node of a release over HTTP and MCP: what each says that it
-// offers, and how each answers the same calls. python_api.py does the same for the names of the Python package.
+// Package faces compares a node of this tree with the releases over HTTP and MCP. It must offer the routes and tools
+// of their stored fixtures, and answer the same calls as a released node does.
 package faces

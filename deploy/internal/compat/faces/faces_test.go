@@ -36,16 +36,10 @@ type node struct {
 	saved map[string]string // members of earlier answers, by their names
 }
 
-// startNodes starts a node of the release and one of this tree.
-func startNodes(t *testing.T) (old, now *node) {
-	t.Helper()
-	return startNode(t, "COMPAT_OLD_BINARY"), startNode(t, "COMPAT_NEW_BINARY")
-}
-
 func startNode(t *testing.T, variable string) *node {
 	t.Helper()
 	if os.Getenv(variable) == "" {
-		t.Fatal("this test needs the binary of a release: run tools/compat.sh faces")
+		t.Fatalf("this test needs a binary in $%s: run tools/compat.sh faces", variable)
 	}
 	ports, releasePorts, err := localcluster.ReservePorts(3)
 	t.Cleanup(releasePorts)
@@ -122,82 +116,10 @@ func eachRoute(document any, visit func(method, path string, route any)) {
 	}
 }
 
-// inputSchema describes the parameters and the body of a route as the members of one object.
-func inputSchema(document, route any) object {
-	members, required := object{}, []any{}
-	add := func(name string, described, schema any) {
-		if members[name] = schema; at[bool](described, "required") {
-			required = append(required, name)
-		}
-	}
-	for _, parameter := range at[[]any](route, "parameters") {
-		parameter = resolve(document, parameter)
-		add(at[string](parameter, "in")+"."+at[string](parameter, "name"), parameter, at[any](parameter, "schema"))
-	}
-	if body := at[any](route, "requestBody"); body != nil {
-		add("body", body, at[any](body, "content", "application/json", "schema"))
-	}
-	return object{"properties": members, "required": required}
-}
-
-// answerSchema describes the statuses of a route, with their headers and bodies, in the same way.
-func answerSchema(document, route any) object {
-	members := object{}
-	for status, response := range at[object](route, "responses") {
-		response, members[status] = resolve(document, response), object{}
-		for name, header := range at[object](response, "headers") {
-			members[status+" "+name] = at[any](resolve(document, header), "schema")
-		}
-		for media, content := range at[object](response, "content") {
-			members[status+" "+media] = at[object](content, "schema")
-		}
-	}
-	return object{"properties": members}
-}
-
-func TestEveryReleasedRouteKeepsItsInputsAndAnswers(t *testing.T) {
-	t.Parallel()
-	oldNode, newNode := startNodes(t)
-	old, now := oldNode.get("/openapi.json"), newNode.get("/openapi.json")
-	routes := 0
-	eachRoute(old, func(method, path string, was any) {
-		routes++
-		is := at[any](now, "paths", path, strings.ToLower(method))
-		if id := at[string](was, "operationId"); at[string](is, "operationId") != id {
-			t.Errorf("%s %s (%s) is gone", method, path, id)
-			return
-		}
-		report(t, comparison{old, now, false}.breaks(method+" "+path+" input", inputSchema(old, was), inputSchema(now, is)))
-		report(t, comparison{old, now, true}.breaks(method+" "+path+" answer", answerSchema(old, was), answerSchema(now, is)))
-	})
-	if routes < 100 {
-		t.Errorf("the release describes only %d routes", routes)
-	}
-}
-
-func TestEveryReleasedToolKeepsItsNameAndArguments(t *testing.T) {
-	t.Parallel()
-	oldNode, newNode := startNodes(t)
-	for _, toolsets := range []string{"", "?toolsets=phases", "?toolsets=transcript", "?toolsets=all"} {
-		tools := func(n *node) object {
-			_, answer := n.call("POST", "/mcp"+toolsets, `{"jsonrpc":"2.0","id":1,"method":"tools/list"}`)
-			schemas := object{}
-			for _, tool := range at[[]any](answer, "result", "tools") {
-				schemas[at[string](tool, "name")] = at[any](tool, "inputSchema")
-			}
-			if len(schemas) < 10 {
-				t.Fatalf("the tools of /mcp%s are %v", toolsets, answer)
-			}
-			return object{"properties": schemas}
-		}
-		report(t, comparison{}.breaks("/mcp"+toolsets, tools(oldNode), tools(newNode)))
-	}
-}
-
 // The calls of testdata/calls.txt fill a board. Then every route of the release is called on it, the reads first.
 func TestBothNodesAnswerTheSameCallsAlike(t *testing.T) {
 	t.Parallel()
-	old, now := startNodes(t)
+	old, now := startNode(t, "COMPAT_OLD_BINARY"), startNode(t, "COMPAT_NEW_BINARY")
 	both := func(method, path, body string) int {
 		t.Helper()
 		want, was := old.call(method, path, body)
