@@ -16,6 +16,7 @@ func TestPackagesDoNotCompileLargeGenericTypesAgain(t *testing.T) {
 		{"a B-tree", "PopMax", "./fsm/state", "./fsm/internal/stored", wrap},
 		{"an ordered.List", "runFor", "./fsm/state", "./fsm/internal/stored", wrap},
 		{"a B-tree's node", "updateCount", "./fsm/state", "./transport/internal/member", "see fsm/state/view_trees.go"},
+		{"the states of a record", "replacedAt", "./fsm/state", "./transport/internal/member", "name them only in functions, not in methods"},
 		{"a sync.Map", "CompareAndDelete", "sync", "./internal/messages/readmarks", "keep it out of the fields of the client"},
 	} {
 		symbol := []byte("])." + c.method)

@@ -44,7 +44,7 @@ func (s storedLease) states(board string) leaseRecord {
 	case s.past != nil:
 		return leaseRecord{s.now, *s.past}
 	case s.now.isFolded():
-		return s.now.unfold(board)
+		return unfold(s.now, board)
 	}
 	return leaseRecord{now: s.now}
 }

@@ -137,8 +137,8 @@ func (p *past) lease(stored storedLease) *packed {
 	return nil
 }
 
-// phase is what a phase was at the rev, or nil if there was none.
-func (p *past) phase(rec *phaseRecord) *boardpb.Phase {
+// phaseThen is what a phase was at the rev, or nil if there was none.
+func phaseThen(p *past, rec *phaseRecord) *boardpb.Phase {
 	if rec == nil {
 		return nil
 	}

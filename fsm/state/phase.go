@@ -173,7 +173,7 @@ func (b *Board) Phase(id string) *boardpb.Phase {
 	}
 	rec, _ := phaseTable.in(b.published).get(id, b.at)
 	if b.past != nil {
-		return b.past.phase(rec)
+		return phaseThen(b.past, rec)
 	}
 	return rec.current().Phase
 }
@@ -186,7 +186,7 @@ func (b *Board) Phases(from string, each func(id string, p *boardpb.Phase) bool)
 	phaseTable.in(b.published).ascend(from, b.at, func(id string, rec *phaseRecord) bool {
 		p := rec.now.Phase
 		if b.past != nil {
-			p = b.past.phase(rec)
+			p = phaseThen(b.past, rec)
 		}
 		return p == nil || each(id, p)
 	})

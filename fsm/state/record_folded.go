@@ -132,7 +132,7 @@ func (p *packed) eachFolded(l *boardpb.Lease, room *attemptRoom, each func(i int
 }
 
 // unfold makes the three states of a folded record.
-func (p *packed) unfold(board string) (rec leaseRecord) {
+func unfold(p *packed, board string) (rec leaseRecord) {
 	var all [foldedStates]*packed
 	e := encoder{b: make([]byte, 0, largeLeaseBytes)}
 	var l boardpb.Lease
