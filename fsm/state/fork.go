@@ -104,7 +104,7 @@ func (f *forking) leases() {
 	var l boardpb.Lease
 	leaseTable.walk(f.then, func(stored storedLease) bool {
 		var copies []*packed
-		rec := stored.states("")
+		rec := leaseStates(stored, "")
 		for _, p := range rec.all() {
 			if p.Rev > f.then.Rev() || IsPathLock(p.key()) {
 				break

@@ -38,8 +38,8 @@ func (s storedLease) earlier() int {
 	return 0
 }
 
-// states lists the states of a record. For a folded one it makes them anew, with the digests that they have on a board.
-func (s storedLease) states(board string) leaseRecord {
+// leaseStates lists the states of a record. For a folded one it makes them anew, with the digests that they have on a board.
+func leaseStates(s storedLease, board string) leaseRecord {
 	switch {
 	case s.past != nil:
 		return leaseRecord{s.now, *s.past}
@@ -57,7 +57,7 @@ func (s storedLease) eachReplacement(each func(by uint64)) {
 		each(s.now.Rev)
 		return
 	}
-	rec := s.states("")
+	rec := leaseStates(s, "")
 	for i := range rec.past.versions {
 		each(rec.replacedAt(i))
 	}
@@ -123,7 +123,7 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 		}
 		return
 	}
-	before := was.states(b.name)
+	before := leaseStates(was, b.name)
 	next := before
 	if len(next.past.versions) < len(x.shortPast) {
 		next.past.versions = append(x.shortPast[:0], next.past.versions...)
@@ -151,7 +151,7 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 // loadLease adds states of one lease, oldest first.
 func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
 	was := b.storedLease(key) // of a forged file: there they may be anywhere
-	rec := was.states(b.name)
+	rec := leaseStates(was, b.name)
 	if was.now != nil {
 		s.forgetLease(b, was.now.lease())
 	} else {

@@ -124,7 +124,7 @@ func (p *past) lease(stored storedLease) *packed {
 	case stored.now.Rev <= p.rev:
 		return stored.now
 	}
-	rec := stored.states("") // no reader looks at the digests
+	rec := leaseStates(stored, "") // no reader looks at the digests
 	l, reached := rec.at(p.rev)
 	switch {
 	case reached:
@@ -171,7 +171,7 @@ func begunAnew(was *packed, l *boardpb.Lease) bool {
 
 // dropLeaseState gives up the oldest state of a lease, if a given rev replaced it.
 func (x *Txn) dropLeaseState(key string, replaced uint64) {
-	rec := x.b.storedLease(key).states("")
+	rec := leaseStates(x.b.storedLease(key), "")
 	if at := leaseTable.staged(x).lookup(key); at == nil || !begunAnew(rec.now, at.v) {
 		dropState(x, stateOf{ofLease, key}, leaseTable, &rec, replaced, func(p *packed) *boardpb.Lease {
 			if x.trimmedOnly == nil {

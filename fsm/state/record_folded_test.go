@@ -37,7 +37,7 @@ func loadStates(t *testing.T, what string, states []*boardpb.Lease) (folded bool
 	}
 	sum := s.loadLease(b, "claims/a", want, new(leasePeek))
 	stored := b.storedLease("claims/a")
-	rec := stored.states(b.name)
+	rec := leaseStates(stored, b.name)
 	same := func(a, b *packed) bool { return *a == *b && bytes.Equal(a.text(), b.text()) }
 	if !slices.EqualFunc(rec.all(), want, same) || stored.sum() != sum || !proto.Equal(b.lease("claims/a"), states[2]) {
 		t.Errorf("%s: %v came back as %v", what, states[2], b.lease("claims/a"))

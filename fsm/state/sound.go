@@ -121,7 +121,7 @@ func (s *soundness) key(key string, k *Key) bool {
 }
 
 func (s *soundness) lease(key string, stored storedLease) bool {
-	rec := stored.states("")
+	rec := leaseStates(stored, "")
 	_, lock := PhaseOf(key)
 	s.must(lock || CheckKey(key) == "" || CheckLockKey(key) == "", "%q is no key", key)
 	generation, rev := uint64(0), uint64(0)
