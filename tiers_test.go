@@ -3,6 +3,7 @@ package raftboard_test
 import (
 	"go/build"
 	"io/fs"
+	"maps"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -33,6 +34,17 @@ func TestEveryStepBelongsToATier(t *testing.T) {
 	for _, name := range captures(`(?m)^step_(\S+)\(\)`, readPage(t, ".ci/run")) {
 		if reached[name] == "" && name != "quick" {
 			t.Errorf("no tier runs the step %s: add it to step_gate or step_full in .ci/run", name)
+		}
+	}
+}
+
+// The tests below count all that a script can run, so the steps must ask for all of it.
+func TestTheTiersCallEachSuiteWithoutAFilter(t *testing.T) {
+	steps := strings.Join(slices.Collect(maps.Values(stepsOfTiers(t))), "")
+	for _, call := range []string{"-tags medium ./cmd/raftboard", "python.sh test", "ui.sh test", "deploy.sh test", "hosts.sh test",
+		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh faces", "compat.sh python"} {
+		if !regexp.MustCompile(regexp.QuoteMeta(call) + `( -vet=off)?(['"\n]| #)`).MatchString(steps) {
+			t.Errorf("no step of .ci/run has %q without a filter", call)
 		}
 	}
 }
@@ -136,10 +148,7 @@ func TestEveryGoTestBelongsToATier(t *testing.T) {
 }
 
 func TestEveryOtherTestBelongsToATier(t *testing.T) {
-	steps, code, dashboard := stepsOfTiers(t), codeOfTiers(t), readPage(t, "tools/ui/dashboard.test.ts")
-	if !strings.Contains(steps["python"], "'tools/python.sh test'") || !strings.Contains(steps["ui"], "tools/ui.sh test\n") {
-		t.Error("the steps python and ui must run their suites without a filter")
-	}
+	code, dashboard := codeOfTiers(t), readPage(t, "tools/ui/dashboard.test.ts")
 	err := filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -37,7 +37,8 @@ jobs:
           path: |
             ~/.cache
             /go/pkg/mod
-          key: ${{ inputs.tier || 'gate' }}-${{ hashFiles('**/go.sum', 'tools/*.sh', 'tools/**/package-lock.json') }}
+          key: ${{ inputs.tier || 'gate' }}-${{ github.sha }}
+          restore-keys: ${{ inputs.tier || 'gate' }}-
       - run: .ci/run "$TIER"
         env:
           TIER: ${{ inputs.tier || 'gate' }}

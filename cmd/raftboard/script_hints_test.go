@@ -50,7 +50,7 @@ type scriptCommand = func(*testscript.TestScript, bool, []string)
 // nodes still run. Earlier they would change what the script asserts. The board has moved on by
 // then, so a command may meet another state, but it must be neither malformed nor forbidden.
 func runningHints(t *testing.T, exits scriptCommand) scriptCommand {
-	variables := []string{"PATH", "HOME", "TMPDIR"}
+	variables := []string{"PATH", "HOME", "TMPDIR", "GORACE"}
 	testApp().root().PersistentFlags().VisitAll(func(f *pflag.Flag) { variables = append(variables, cli.VariableOf(f)) })
 	return func(ts *testscript.TestScript, negated bool, args []string) {
 		exits(ts, negated, args)

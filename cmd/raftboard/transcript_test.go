@@ -48,7 +48,7 @@ func cmdTranscript(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	cmd := exec.Command("sh", "-c", "exec 2>&1\n"+script.String())
 	cmd.Dir = ts.MkAbs(".")
-	for _, name := range []string{"PATH", "HOME", "TMPDIR", "RAFTBOARD_ENDPOINTS"} {
+	for _, name := range []string{"PATH", "HOME", "TMPDIR", "GORACE", "RAFTBOARD_ENDPOINTS"} {
 		cmd.Env = append(cmd.Env, name+"="+ts.Getenv(name))
 	}
 	out, err := cmd.Output()

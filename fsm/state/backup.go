@@ -27,7 +27,12 @@ type Backup interface {
 // BackupAt returns the board for a reader that knows only a lower feature level. It keeps every value and version,
 // and leaves out the bookkeeping of the higher levels. The error names data that the level cannot hold.
 // It walks the board once, and its items twice, and keeps no copy.
-func (b *Board) BackupAt(level uint32) (Backup, error) { return newOlderBackup(b.view, b, level) }
+func (b *Board) BackupAt(level uint32) (Backup, error) {
+	if level >= Level4 && len(firstLevel5Field) == 0 { // no record would change, and each describe of an operator asks
+		return b, nil
+	}
+	return newOlderBackup(b.view, b, level)
+}
 
 // BackupAt does the same for all boards. It also returns the cluster record that belongs to the digest.
 func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
