@@ -70,13 +70,13 @@ func TestARefusedCertificateLeadsToTheAuthorityOfTheCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer port.Close()
+	defer func() { _ = port.Close() }()
 	go func() {
 		conn, err := port.Accept()
 		if err != nil {
 			return
 		}
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		_ = conn.(*tls.Conn).HandshakeContext(t.Context())
 		<-t.Context().Done() // closing it sooner could cost the caller the refusal
 	}()
@@ -86,7 +86,7 @@ func TestARefusedCertificateLeadsToTheAuthorityOfTheCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	_, err = conn.Read(make([]byte, 1))
 	if got := client.Remedy(err); !strings.Contains(got, "--cert") {
 		t.Errorf("%v: the hint is %q", err, got)
