@@ -63,7 +63,7 @@ func TestEightThousandWritesOfDistinctKeysAreEightThousandVersions(t *testing.T)
 
 func TestArchivingChangesNoAnswerThatIsStillGiven(t *testing.T) {
 	t.Parallel()
-	for seed := range walkSeeds(t, 5) {
+	for _, seed := range walkSeeds(t, 5) {
 		dice, r := rand.New(rand.NewPCG(seed, 1)), newChatRig(t)
 		r.say(1, "a long thread", 0)
 		archived := map[uint64]bool{}

@@ -104,7 +104,7 @@ func statesOfWalk(t *testing.T, seed uint64, level uint32) (states []*state.View
 func TestEveryStateOfARandomQueueRestoresIntoAnEqualCluster(t *testing.T) {
 	t.Parallel()
 	halfway := 0
-	for seed := range walkSeeds(t, *queueWalks/4) {
+	for _, seed := range walkSeeds(t, *queueWalks/4) {
 		for i, saved := range statesOfWalk(t, seed, state.Level4) {
 			if err := restoresEqually(t, saved, state.Level4, int64(i%2)*86_400_000, 5000+i*4999); err != nil {
 				t.Fatalf("seed %d, index %d: %v", seed, saved.Applied(), err)
@@ -151,7 +151,7 @@ func restoreHalfway(t *testing.T, from *state.View) (backups int) {
 
 func TestARandomQueueOfLevel3RestoresEquallyOnlyAtLevel4(t *testing.T) {
 	t.Parallel()
-	for seed := range walkSeeds(t, *queueWalks) {
+	for _, seed := range walkSeeds(t, *queueWalks) {
 		for _, saved := range statesOfWalk(t, seed, state.Level3) {
 			if err := restoresEqually(t, saved, state.Level4, 0, 256<<10); err != nil {
 				t.Fatal(err)

@@ -1,24 +1,26 @@
 package fsm
 
 import (
-	"cmp"
-	"iter"
 	"os"
 	"strconv"
 	"testing"
 )
 
-// walkSeeds yields the seeds of n random walks. They begin at 0, or at $WALK_SEED, which .ci/run seeds sets.
-func walkSeeds(t *testing.T, n uint64) iter.Seq[uint64] {
-	first, err := strconv.ParseUint(cmp.Or(os.Getenv("WALK_SEED"), "0"), 10, 64)
-	if err != nil {
-		t.Fatalf("set WALK_SEED to a whole number: %v", err)
+// walkSeeds returns the seeds 0 to n-1, and n more from $WALK_SEED on, which .ci/run seeds sets.
+// The fixed ones always run, because tests demand that their walks meet rare cases, which fresh seeds may miss.
+func walkSeeds(t *testing.T, n uint64) (seeds []uint64) {
+	starts := []uint64{0}
+	if text := os.Getenv("WALK_SEED"); text != "" {
+		fresh, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			t.Fatalf("set WALK_SEED to a whole number: %v", err)
+		}
+		starts = append(starts, fresh)
 	}
-	return func(yield func(uint64) bool) {
+	for _, start := range starts {
 		for i := range n {
-			if !yield(first + i) {
-				return
-			}
+			seeds = append(seeds, start+i)
 		}
 	}
+	return seeds
 }

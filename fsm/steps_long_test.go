@@ -23,7 +23,7 @@ func walkInSteps(t *testing.T, seed uint64, level uint32, seen map[string]int, b
 func TestStepsAndRemovalsStartNoOtherWorkUnderRandomOperations(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range walkSeeds(t, *queueWalks/2) {
+	for _, seed := range walkSeeds(t, *queueWalks/2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkInSteps(t, seed, state.Level4, seen, map[string]string{}) })
 	}
 	for _, what := range []string{"further step", "further entry", "lost prerequisite", "repeated run", "path lock"} {
@@ -51,7 +51,7 @@ func TestTheModelOfTheQueueFindsTheFaultsOfLevel3(t *testing.T) {
 func TestFollowUpsAllowForOtherWriters(t *testing.T) {
 	t.Parallel()
 	met := map[boardpb.FollowUp_Kind]bool{}
-	for seed := range walkSeeds(t, *queueWalks/2) {
+	for _, seed := range walkSeeds(t, *queueWalks/2) {
 		r, dice := newRoomyQueue(t), rand.New(rand.NewPCG(seed, 4))
 		r.must("board.set default claims/* leased keep:3")
 		inSmallSteps(r.fsm)

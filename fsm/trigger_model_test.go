@@ -31,7 +31,7 @@ type triggerWalk struct {
 func TestTriggersPostWhatANaiveModelOwes(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range walkSeeds(t, *triggerWalks) {
+	for _, seed := range walkSeeds(t, *triggerWalks) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &triggerWalk{triggerOracle: triggerOracle{queueRig: newRoomyQueue(t), items: map[string]*modelItem{}, seen: seen},
 				dice: rand.New(rand.NewPCG(seed, 4)), limit: []int{0, budget.Change, 8 * budget.Change}[seed%3]}
@@ -287,7 +287,14 @@ func (w *triggerWalk) restore() {
 
 func (w *triggerWalk) fork() {
 	w.drain()
-	w.must("board.fork default copy")
+	for w.run("board.fork default copy"); machineOf(w.fsm).state.Job() != nil; { // a large board is forked by a job
+		tick := tickCommand()
+		tick.GetTick().FinishJob = w.fsm.View().PreparedJob()
+		w.send(tick, 0)
+	}
+	if w.fsm.View().Board("copy") == nil {
+		w.t.Fatal("the fork made no board")
+	}
 	w.send(tickCommand(), 0)
 	w.drain()
 	w.fsm.View().Board("copy").Keys("", func(key string, _ *state.Key) bool {

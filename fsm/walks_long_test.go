@@ -16,7 +16,7 @@ func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
 	if RaceEnabled {
 		seeds /= 2
 	}
-	for seed := range walkSeeds(t, seeds) {
+	for _, seed := range walkSeeds(t, seeds) {
 		riseAt := int(seed%2) * walkSteps / 2
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkQueue(t, seed, riseAt, seen, map[string]string{}) })
 	}
@@ -30,7 +30,7 @@ func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
 
 func TestSteeringKeepsTheInvariantsOfTheQueueUnderRandomOperations(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range walkSeeds(t, *queueWalks/2) {
+	for _, seed := range walkSeeds(t, *queueWalks/2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newQueueWalk(t, seed, seen, map[string]string{})
 			w.rules = map[string]*modelRule{}
@@ -48,7 +48,7 @@ func TestSteeringKeepsTheInvariantsOfTheQueueUnderRandomOperations(t *testing.T)
 func TestRandomRequestsForLocksGetWhatANaiveModelGrants(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range walkSeeds(t, 8) {
+	for _, seed := range walkSeeds(t, 8) {
 		w := &lockWalk{queueRig: newRoomyQueue(t), dice: rand.New(rand.NewPCG(seed, 0)), seen: seen}
 		for i := range 5 {
 			w.loops = append(w.loops, w.open("w1", fmt.Sprint(i)))
@@ -72,7 +72,7 @@ func TestRandomRequestsForLocksGetWhatANaiveModelGrants(t *testing.T) {
 func TestABatchDoesWhatItsStepsDoOneByOne(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range walkSeeds(t, 8) {
+	for _, seed := range walkSeeds(t, 8) {
 		w := &batchTwins{t: t, dice: rand.New(rand.NewPCG(seed, 3)), batched: newTextRig(t, state.Level3), alone: newTextRig(t, state.Level3),
 			told: [2]map[string]bool{{}, {}}, seen: seen}
 		w.follower = w.batched.restored()

@@ -168,7 +168,7 @@ func TestPlainWorkersParkBadItemsWithoutAnyPause(t *testing.T) {
 }
 
 func TestBrokenWorkersParkNoHealthyItem(t *testing.T) {
-	for seed := range walkSeeds(t, 20) {
+	for _, seed := range walkSeeds(t, 20) {
 		dice := rand.New(rand.NewPCG(seed, 0))
 		items, jobSeconds := 1+dice.IntN(60), 1+dice.IntN(50)
 		r := queueOfItems(t, items)
