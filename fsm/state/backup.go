@@ -28,7 +28,7 @@ type Backup interface {
 // and leaves out the bookkeeping of the higher levels. The error names data that the level cannot hold.
 // It walks the board once, and its items twice, and keeps no copy.
 func (b *Board) BackupAt(level uint32) (Backup, error) {
-	if level >= Level4 && len(firstLevel5Field) == 0 { // no record would change, and each describe of an operator asks
+	if level >= Level4 && len(firstLevel5Field) == 0 { // no record would change, so describe need not walk the board
 		return b, nil
 	}
 	return newOlderBackup(b.view, b, level)

@@ -1,3 +1,4 @@
+// Package main gets this file as an overlay in cmd/raftboard, and then lists its commands, flags and exit codes.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Samplelogs takes all scripts and a sample of the other recordings from the directory in its first argument.
+// Command samplelogs takes all scripts and a sample of the other recordings from the directory in its first argument.
 // It packs the short ones and the long ones into two files in its second.
 package main
 

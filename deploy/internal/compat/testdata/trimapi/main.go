@@ -1,4 +1,4 @@
-// Trimapi copies a file of apidiff -m -w to standard output. It leaves out the positions of the names, which hold paths
+// Command trimapi copies a file of apidiff -m -w to standard output. It leaves out the positions of the names, which hold paths
 // of this machine, and what apidiff ignores: internal packages, and the contents of the structs that a package imports.
 package main
 
