@@ -49,6 +49,23 @@ func TestTheTiersCallEachSuiteWithoutAFilter(t *testing.T) {
 	}
 }
 
+func TestEverySuiteHasTests(t *testing.T) {
+	for _, suite := range captures(`(?m)^[^#\n]* with_suite (\S+)`, readPage(t, ".ci/run")) {
+		if arguments := argumentsOfSuite(t, suite); !strings.Contains(arguments, "Test") {
+			t.Errorf("the suite %s of .ci/tests selects no test: %s", suite, arguments)
+		}
+	}
+}
+
+func argumentsOfSuite(t *testing.T, suite string) string {
+	readPage(t, ".ci/tests") // so that go test notices a change, and uses no cached result
+	arguments, err := exec.CommandContext(t.Context(), "bash", ".ci/tests", suite).CombinedOutput()
+	if err != nil {
+		t.Fatalf(".ci/tests %s: %v\n%s", suite, err, arguments)
+	}
+	return string(arguments)
+}
+
 // goTest is what one command go test selects.
 type goTest struct {
 	module         string
@@ -119,12 +136,7 @@ func goTestsOfTiers(t *testing.T) (commands []goTest) {
 	for _, m := range regexp.MustCompile(`(?m)^[^#\n]*?(?:with_suite (\S+) )?go (test [^#\n]*)`).FindAllStringSubmatch(codeOfTiers(t), -1) {
 		suite, arguments := m[1], m[2]
 		if suite != "" {
-			readPage(t, ".ci/tests") // so that go test notices a change, and uses no cached result
-			selection, err := exec.CommandContext(t.Context(), "bash", ".ci/tests", suite).CombinedOutput()
-			if err != nil {
-				t.Fatalf(".ci/tests %s: %v\n%s", suite, err, selection)
-			}
-			arguments += " " + string(selection)
+			arguments += " " + argumentsOfSuite(t, suite)
 		}
 		commands = append(commands, parseGoTest(strings.Fields(arguments)))
 	}
