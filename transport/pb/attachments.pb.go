@@ -807,6 +807,9 @@ type AttachmentStoreState struct {
 	Proof         string                 `protobuf:"bytes,5,opt,name=proof,proto3" json:"proof,omitempty"`            // what the node has written to the store, for the others to find there
 	Files         uint64                 `protobuf:"varint,6,opt,name=files,proto3" json:"files,omitempty"`           // of the cluster, with those in their grace period
 	Bytes         uint64                 `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Identity      string                 `protobuf:"bytes,8,opt,name=identity,proto3" json:"identity,omitempty"`                                // as whom the node signs in to a bucket, and why
+	RefusedUpload string                 `protobuf:"bytes,9,opt,name=refused_upload,json=refusedUpload,proto3" json:"refused_upload,omitempty"` // why the node has lately refused an upload, if that is no problem now
+	Risks         []string               `protobuf:"bytes,10,rep,name=risks,proto3" json:"risks,omitempty"`                                     // what may cost files although the store works, each with its next step
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -890,6 +893,27 @@ func (x *AttachmentStoreState) GetBytes() uint64 {
 	return 0
 }
 
+func (x *AttachmentStoreState) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *AttachmentStoreState) GetRefusedUpload() string {
+	if x != nil {
+		return x.RefusedUpload
+	}
+	return ""
+}
+
+func (x *AttachmentStoreState) GetRisks() []string {
+	if x != nil {
+		return x.Risks
+	}
+	return nil
+}
+
 var File_transport_pb_attachments_proto protoreflect.FileDescriptor
 
 const file_transport_pb_attachments_proto_rawDesc = "" +
@@ -957,7 +981,7 @@ const file_transport_pb_attachments_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x03 \x01(\v2\x1e.raftboard.board.v1.AttachmentR\n" +
 	"attachment\x12\x18\n" +
-	"\aproblem\x18\x04 \x01(\tR\aproblem\"\xc6\x01\n" +
+	"\aproblem\x18\x04 \x01(\tR\aproblem\"\x9f\x02\n" +
 	"\x14AttachmentStoreState\x12\x1a\n" +
 	"\blocation\x18\x01 \x01(\tR\blocation\x12\x1e\n" +
 	"\n" +
@@ -967,7 +991,11 @@ const file_transport_pb_attachments_proto_rawDesc = "" +
 	"\x06detail\x18\x04 \x01(\tR\x06detail\x12\x14\n" +
 	"\x05proof\x18\x05 \x01(\tR\x05proof\x12\x14\n" +
 	"\x05files\x18\x06 \x01(\x04R\x05files\x12\x14\n" +
-	"\x05bytes\x18\a \x01(\x04R\x05bytes2\xfd\x01\n" +
+	"\x05bytes\x18\a \x01(\x04R\x05bytes\x12\x1a\n" +
+	"\bidentity\x18\b \x01(\tR\bidentity\x12%\n" +
+	"\x0erefused_upload\x18\t \x01(\tR\rrefusedUpload\x12\x14\n" +
+	"\x05risks\x18\n" +
+	" \x03(\tR\x05risks2\xfd\x01\n" +
 	"\vAttachments\x12G\n" +
 	"\x06Upload\x12\x1b.raftboard.v1.UploadRequest\x1a\x1c.raftboard.v1.UploadResponse(\x010\x01\x12K\n" +
 	"\bDownload\x12\x1d.raftboard.v1.DownloadRequest\x1a\x1e.raftboard.v1.DownloadResponse0\x01\x12X\n" +

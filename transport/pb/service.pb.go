@@ -10151,6 +10151,7 @@ type StatusResponse struct {
 	Boards          []*BoardRow            `protobuf:"bytes,11,rep,name=boards,proto3" json:"boards,omitempty"`
 	Memory          *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"`                                           // unset below feature level 3
 	RecentElections uint32                 `protobuf:"varint,13,opt,name=recent_elections,json=recentElections,proto3" json:"recent_elections,omitempty"` // in the last hour
+	Notes           []string               `protobuf:"bytes,14,rep,name=notes,proto3" json:"notes,omitempty"`                                             // worth knowing, but unlike warnings they fail no check
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -10274,6 +10275,13 @@ func (x *StatusResponse) GetRecentElections() uint32 {
 		return x.RecentElections
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
 }
 
 // MemoryBudget bounds the memory that all boards together take on each node.
@@ -10772,7 +10780,9 @@ type BackupState struct {
 	NewestWallMs  int64                  `protobuf:"varint,5,opt,name=newest_wall_ms,json=newestWallMs,proto3" json:"newest_wall_ms,omitempty"` // when that backup began, by the node's wall clock
 	NewestBytes   uint64                 `protobuf:"varint,6,opt,name=newest_bytes,json=newestBytes,proto3" json:"newest_bytes,omitempty"`
 	Files         uint32                 `protobuf:"varint,7,opt,name=files,proto3" json:"files,omitempty"`
-	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"` // why the last attempt failed; "": it did not
+	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"`                         // why the last attempt failed; "": it did not
+	OldestFile    string                 `protobuf:"bytes,9,opt,name=oldest_file,json=oldestFile,proto3" json:"oldest_file,omitempty"` // the oldest backup that the node keeps; "": there is none yet
+	OldestWallMs  int64                  `protobuf:"varint,10,opt,name=oldest_wall_ms,json=oldestWallMs,proto3" json:"oldest_wall_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10861,6 +10871,20 @@ func (x *BackupState) GetFailure() string {
 		return x.Failure
 	}
 	return ""
+}
+
+func (x *BackupState) GetOldestFile() string {
+	if x != nil {
+		return x.OldestFile
+	}
+	return ""
+}
+
+func (x *BackupState) GetOldestWallMs() int64 {
+	if x != nil {
+		return x.OldestWallMs
+	}
+	return 0
 }
 
 type NodesRequest struct {
@@ -11033,7 +11057,8 @@ func (x *AddResponse) GetMessage() string {
 
 type RemoveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                          // or a name
+	AbandonFiles  bool                   `protobuf:"varint,3,opt,name=abandon_files,json=abandonFiles,proto3" json:"abandon_files,omitempty"` // remove the node even if it has the only copy of attached files
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11073,6 +11098,13 @@ func (x *RemoveRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+func (x *RemoveRequest) GetAbandonFiles() bool {
+	if x != nil {
+		return x.AbandonFiles
+	}
+	return false
 }
 
 type RemoveResponse struct {
@@ -12727,6 +12759,7 @@ func (x *OrphanResponse) GetLastIndex() uint64 {
 
 type NodeStatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	UptimeMs      int64                  `protobuf:"varint,1,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"` // of the caller, which trusts no older proof of a shared store; 0: not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12759,6 +12792,13 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
 	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+}
+
+func (x *NodeStatusRequest) GetUptimeMs() int64 {
+	if x != nil {
+		return x.UptimeMs
+	}
+	return 0
 }
 
 type NodeStatusResponse struct {
@@ -13624,7 +13664,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tExportEnd\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05local\x18\x01 \x01(\bR\x05local\"\xfb\x03\n" +
+	"\x05local\x18\x01 \x01(\bR\x05local\"\x91\x04\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -13640,7 +13680,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	" \x01(\rR\acanLose\x12.\n" +
 	"\x06boards\x18\v \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x122\n" +
 	"\x06memory\x18\f \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\x12)\n" +
-	"\x10recent_elections\x18\r \x01(\rR\x0frecentElections\"\x81\x02\n" +
+	"\x10recent_elections\x18\r \x01(\rR\x0frecentElections\x12\x14\n" +
+	"\x05notes\x18\x0e \x03(\tR\x05notes\"\x81\x02\n" +
 	"\fMemoryBudget\x12!\n" +
 	"\fbudget_bytes\x18\x01 \x01(\x04R\vbudgetBytes\x12\x1d\n" +
 	"\n" +
@@ -13695,7 +13736,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tRoundTrip\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x0e\n" +
 	"\x02ms\x18\x02 \x01(\x01R\x02ms\x12 \n" +
-	"\vunreachable\x18\x03 \x01(\bR\vunreachable\"\xf4\x01\n" +
+	"\vunreachable\x18\x03 \x01(\bR\vunreachable\"\xbb\x02\n" +
 	"\vBackupState\x12\x19\n" +
 	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x12\n" +
 	"\x04keep\x18\x02 \x01(\rR\x04keep\x12\x1c\n" +
@@ -13705,7 +13746,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0enewest_wall_ms\x18\x05 \x01(\x03R\fnewestWallMs\x12!\n" +
 	"\fnewest_bytes\x18\x06 \x01(\x04R\vnewestBytes\x12\x14\n" +
 	"\x05files\x18\a \x01(\rR\x05files\x12\x18\n" +
-	"\afailure\x18\b \x01(\tR\afailure\"\x0e\n" +
+	"\afailure\x18\b \x01(\tR\afailure\x12\x1f\n" +
+	"\voldest_file\x18\t \x01(\tR\n" +
+	"oldestFile\x12$\n" +
+	"\x0eoldest_wall_ms\x18\n" +
+	" \x01(\x03R\foldestWallMs\"\x0e\n" +
 	"\fNodesRequest\">\n" +
 	"\rNodesResponse\x12-\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x17.raftboard.v1.NodeStateR\x05nodes\"0\n" +
@@ -13713,9 +13758,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AddRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04nameJ\x04\b\x02\x10\x03R\bnonvoter\"'\n" +
 	"\vAddResponse\x12\x18\n" +
-	"\amessage\x18\x01 \x01(\tR\amessage\",\n" +
+	"\amessage\x18\x01 \x01(\tR\amessage\"Q\n" +
 	"\rRemoveRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02idJ\x04\b\x02\x10\x03R\x05force\"*\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12#\n" +
+	"\rabandon_files\x18\x03 \x01(\bR\fabandonFilesJ\x04\b\x02\x10\x03R\x05force\"*\n" +
 	"\x0eRemoveResponse\x12\x18\n" +
 	"\amessage\x18\x01 \x01(\tR\amessage\" \n" +
 	"\x0ePromoteRequest\x12\x0e\n" +
@@ -13838,8 +13884,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06orphan\x18\x01 \x01(\bR\x06orphan\x12\x1b\n" +
 	"\tlast_term\x18\x02 \x01(\x04R\blastTerm\x12\x1d\n" +
 	"\n" +
-	"last_index\x18\x03 \x01(\x04R\tlastIndex\"\x13\n" +
-	"\x11NodeStatusRequest\"C\n" +
+	"last_index\x18\x03 \x01(\x04R\tlastIndex\"0\n" +
+	"\x11NodeStatusRequest\x12\x1b\n" +
+	"\tuptime_ms\x18\x01 \x01(\x03R\buptimeMs\"C\n" +
 	"\x12NodeStatusResponse\x12-\n" +
 	"\x05state\x18\x01 \x01(\v2\x17.raftboard.v1.NodeStateR\x05state*y\n" +
 	"\vConsistency\x12\x1b\n" +
