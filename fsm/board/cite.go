@@ -163,3 +163,6 @@ func mayInvalidate(a *boardpb.Actor, e *boardpb.Entry) bool {
 	return state.Principal(a) == e.Author || orchestrates(a) ||
 		state.HasRole(a, boardpb.Role_ROLE_SUPERVISOR) || state.HasRole(a, boardpb.Role_ROLE_OPERATOR)
 }
+
+// marksApply tells whether an answer may have to ask its node for marks; see Result.needs_marks.
+func marksApply(x *state.Txn) bool { return x.HasInvalidations() && x.AtLevel(state.Level5) }

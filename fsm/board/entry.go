@@ -236,6 +236,8 @@ func describe(x *state.Txn, r *boardpb.Result, cur *boardpb.Entry) {
 	} else if r.Value = cur.Value; cur.Triggered {
 		r.Value = state.ScopeOf(x.Cluster(), x.Command().Actor).Value(cur)
 	}
+	// A value that a holder wrote may also rest on what its item was made from.
+	r.NeedsMarks = marksApply(x) && (len(cur.Cites) > 0 || cur.Generation > 0 || cur.ForClaim != nil || x.Invalidation(state.EntryRef(cur)) != nil)
 }
 
 // store applies a write that passed every check but size.

@@ -299,7 +299,7 @@ func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
 	next := renew(x, l, o.ExtendMs)
 	r = granted(x, next)
 	r.Value, r.Author, r.AuthorWallMs, r.Previous, r.Needs, r.Retried = nil, "", 0, nil, nil, nil // the caller has them
-	r.HasAttachments = false
+	r.HasAttachments, r.NeedsMarks = false, false
 	return r
 }
 

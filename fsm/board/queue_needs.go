@@ -35,6 +35,9 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if posted := state.PostedVersion(l, x.Key(r.Key)); posted < r.Version {
 		r.PostedVersion = posted
 	}
+	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
+		r.NeedsMarks = true
+	}
 	r.Depth = x.OriginOf(r.Key).Depth
 	r.HasAttachments = x.HasAttachments() && jobMayGetFiles(x, l)
 	for _, key := range l.GetNeeds() {

@@ -1384,7 +1384,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -10632,6 +10632,59 @@ func (x *ReadPair) GetCount() uint64 {
 	return 0
 }
 
+// InputNotes is what a job must know about the values that it starts from.
+type InputNotes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
+	MoreMarks     uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InputNotes) Reset() {
+	*x = InputNotes{}
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InputNotes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InputNotes) ProtoMessage() {}
+
+func (x *InputNotes) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
+func (*InputNotes) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *InputNotes) GetMarks() []*Mark {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
+func (x *InputNotes) GetMoreMarks() uint64 {
+	if x != nil {
+		return x.MoreMarks
+	}
+	return 0
+}
+
 // Mark is what a reader must know of a record beside what it says.
 type Mark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10645,7 +10698,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10657,7 +10710,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10670,7 +10723,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Mark) GetRef() string {
@@ -10722,7 +10775,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10734,7 +10787,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10747,7 +10800,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Previous) GetOwner() string {
@@ -10890,7 +10943,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10902,7 +10955,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10915,7 +10968,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Lease) GetKey() string {
@@ -11292,7 +11345,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11304,7 +11357,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11317,7 +11370,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Ended) GetKey() string {
@@ -11404,7 +11457,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11416,7 +11469,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11429,7 +11482,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Loop) GetId() string {
@@ -11597,7 +11650,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11609,7 +11662,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11622,7 +11675,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -11764,7 +11817,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11776,7 +11829,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11789,7 +11842,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Kept) GetId() string {
@@ -11953,7 +12006,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11965,7 +12018,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11978,7 +12031,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -12180,7 +12233,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12192,7 +12245,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12205,7 +12258,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Node) GetId() string {
@@ -12284,7 +12337,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12296,7 +12349,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12309,7 +12362,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -12370,7 +12423,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12382,7 +12435,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12395,7 +12448,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -12522,7 +12575,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12534,7 +12587,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12547,7 +12600,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -12687,7 +12740,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12699,7 +12752,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12712,7 +12765,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Usage) GetPattern() string {
@@ -12783,7 +12836,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12795,7 +12848,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12808,7 +12861,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -12843,7 +12896,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12855,7 +12908,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12868,7 +12921,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -12901,7 +12954,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12913,7 +12966,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12926,7 +12979,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -12990,7 +13043,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13002,7 +13055,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13015,7 +13068,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -13103,7 +13156,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13115,7 +13168,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13128,7 +13181,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Steered) GetId() string {
@@ -13192,7 +13245,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13204,7 +13257,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13217,7 +13270,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -13360,15 +13413,20 @@ type Result struct {
 	Depth          uint32                 `protobuf:"varint,101,opt,name=depth,proto3" json:"depth,omitempty"`                                         // claim: how many triggers led to the item
 	HasAttachments bool                   `protobuf:"varint,102,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"` // claim: its input or the results of its prerequisites may have files; AttachmentsQuery lists them
 	Attachments    []*Attachment          `protobuf:"bytes,103,rep,name=attachments,proto3" json:"attachments,omitempty"`                              // upload_end
-	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`             // the board remembers many keys: send ForgetLanes when this lane is no longer used
-	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Following citations can take too long for a log entry. So the state machine only sets needs_marks, and the node
+	// that answers the caller replaces it with the other two (feature level 5).
+	NeedsMarks    bool        `protobuf:"varint,120,opt,name=needs_marks,json=needsMarks,proto3" json:"needs_marks,omitempty"`
+	Mark          *Mark       `protobuf:"bytes,121,opt,name=mark,proto3" json:"mark,omitempty"`                                // of the value in a conflict
+	InputNotes    *InputNotes `protobuf:"bytes,122,opt,name=input_notes,json=inputNotes,proto3" json:"input_notes,omitempty"`  // claim
+	ForgetLane    bool        `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"` // the board remembers many keys: send ForgetLanes when this lane is no longer used
+	File          *FileAnswer `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13380,7 +13438,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13393,7 +13451,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -13865,6 +13923,27 @@ func (x *Result) GetAttachments() []*Attachment {
 	return nil
 }
 
+func (x *Result) GetNeedsMarks() bool {
+	if x != nil {
+		return x.NeedsMarks
+	}
+	return false
+}
+
+func (x *Result) GetMark() *Mark {
+	if x != nil {
+		return x.Mark
+	}
+	return nil
+}
+
+func (x *Result) GetInputNotes() *InputNotes {
+	if x != nil {
+		return x.InputNotes
+	}
+	return nil
+}
+
 func (x *Result) GetForgetLane() bool {
 	if x != nil {
 		return x.ForgetLane
@@ -13905,7 +13984,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13917,7 +13996,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13930,7 +14009,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -14064,7 +14143,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14076,7 +14155,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14089,7 +14168,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Need) GetKey() string {
@@ -14124,7 +14203,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14136,7 +14215,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14149,7 +14228,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -14187,7 +14266,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14199,7 +14278,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14212,7 +14291,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -14289,7 +14368,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14301,7 +14380,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14314,7 +14393,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *BoardHead) GetName() string {
@@ -14543,7 +14622,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14555,7 +14634,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14568,7 +14647,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Execution) GetId() string {
@@ -14633,7 +14712,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14645,7 +14724,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14658,7 +14737,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -14717,7 +14796,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14729,7 +14808,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14742,7 +14821,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -14891,7 +14970,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14903,7 +14982,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14916,7 +14995,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -14958,7 +15037,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14970,7 +15049,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14983,7 +15062,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -15011,7 +15090,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15023,7 +15102,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15036,7 +15115,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -15118,7 +15197,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15130,7 +15209,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15143,7 +15222,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -15860,7 +15939,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15872,7 +15951,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15885,7 +15964,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Job) GetId() uint64 {
@@ -15929,7 +16008,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15941,7 +16020,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15954,7 +16033,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Floor) GetKey() string {
@@ -15989,7 +16068,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16001,7 +16080,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16014,7 +16093,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -16043,7 +16122,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16055,7 +16134,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16068,7 +16147,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -16957,7 +17036,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bReadPair\x12\x16\n" +
 	"\x06reader\x18\x01 \x01(\tR\x06reader\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"\x8d\x01\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"[\n" +
+	"\n" +
+	"InputNotes\x12.\n" +
+	"\x05marks\x18\x01 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1d\n" +
+	"\n" +
+	"more_marks\x18\x02 \x01(\x04R\tmoreMarks\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
@@ -17280,7 +17364,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xff\x12\n" +
+	" \x01(\x04R\bassigned\"\x8f\x14\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -17359,7 +17443,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05locks\x18d \x03(\v2\x1c.raftboard.board.v1.PathLockR\x05locks\x12\x14\n" +
 	"\x05depth\x18e \x01(\rR\x05depth\x12'\n" +
 	"\x0fhas_attachments\x18f \x01(\bR\x0ehasAttachments\x12@\n" +
-	"\vattachments\x18g \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12 \n" +
+	"\vattachments\x18g \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12\x1f\n" +
+	"\vneeds_marks\x18x \x01(\bR\n" +
+	"needsMarks\x12,\n" +
+	"\x04mark\x18y \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\x12?\n" +
+	"\vinput_notes\x18z \x01(\v2\x1e.raftboard.board.v1.InputNotesR\n" +
+	"inputNotes\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
@@ -17826,7 +17915,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 131)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -17940,87 +18029,88 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Readers)(nil),          // 109: raftboard.board.v1.Readers
 	(*Reader)(nil),           // 110: raftboard.board.v1.Reader
 	(*ReadPair)(nil),         // 111: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 112: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 113: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 114: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 115: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 116: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 117: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 118: raftboard.board.v1.Kept
-	(*Event)(nil),            // 119: raftboard.board.v1.Event
-	(*Node)(nil),             // 120: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 121: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 122: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 123: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 124: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 125: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 126: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 127: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 128: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 129: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 130: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 131: raftboard.board.v1.Result
-	(*Tally)(nil),            // 132: raftboard.board.v1.Tally
-	(*Need)(nil),             // 133: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 134: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 135: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 136: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 137: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 138: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 139: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 140: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 141: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 142: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 143: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 144: raftboard.board.v1.Job
-	(*Floor)(nil),            // 145: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 146: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 147: raftboard.board.v1.Wording
-	(*Report)(nil),           // 148: raftboard.board.v1.Report
-	(*Post)(nil),             // 149: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 150: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 151: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 152: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 153: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 154: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 155: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 156: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 157: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 158: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 159: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 160: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 161: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 162: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 163: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 164: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 165: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 166: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 167: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 168: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 169: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 170: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 171: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 172: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 173: raftboard.board.v1.AttachmentSweep
-	(*Process)(nil),          // 174: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 175: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 176: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 177: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 178: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 179: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 180: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 181: raftboard.board.v1.Watermark
-	(*File)(nil),             // 182: raftboard.board.v1.File
-	(*FileChange)(nil),       // 183: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 184: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 185: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 186: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 187: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 188: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 189: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 190: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 191: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 192: raftboard.board.v1.StoredFile
+	(*InputNotes)(nil),       // 112: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 113: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 114: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 115: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 116: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 117: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 118: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 119: raftboard.board.v1.Kept
+	(*Event)(nil),            // 120: raftboard.board.v1.Event
+	(*Node)(nil),             // 121: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 122: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 123: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 124: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 125: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 126: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 127: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 128: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 129: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 130: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 131: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 132: raftboard.board.v1.Result
+	(*Tally)(nil),            // 133: raftboard.board.v1.Tally
+	(*Need)(nil),             // 134: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 135: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 136: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 137: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 138: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 139: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 140: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 141: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 142: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 143: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 144: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 145: raftboard.board.v1.Job
+	(*Floor)(nil),            // 146: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 147: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 148: raftboard.board.v1.Wording
+	(*Report)(nil),           // 149: raftboard.board.v1.Report
+	(*Post)(nil),             // 150: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 151: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 152: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 153: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 154: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 155: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 156: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 157: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 158: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 159: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 160: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 161: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 162: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 163: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 164: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 165: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 166: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 167: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 168: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 169: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 170: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 171: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 172: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 173: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 174: raftboard.board.v1.AttachmentSweep
+	(*Process)(nil),          // 175: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 176: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 177: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 178: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 179: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 180: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 181: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 182: raftboard.board.v1.Watermark
+	(*File)(nil),             // 183: raftboard.board.v1.File
+	(*FileChange)(nil),       // 184: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 185: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 186: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 187: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 188: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 189: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 190: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 191: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 192: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 193: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -18029,7 +18119,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	148, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	149, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -18079,54 +18169,54 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	99,  // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	100, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	101, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	149, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	150, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	151, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	152, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	153, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	154, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	155, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	156, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	157, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	158, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	159, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	160, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	161, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	162, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	163, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	164, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	165, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	166, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	167, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	150, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	151, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	152, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	153, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	154, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	155, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	156, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	157, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	158, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	159, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	160, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	161, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	162, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	163, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	164, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	165, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	166, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	167, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	168, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	78,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
 	87,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
 	88,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	168, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	169, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	83,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	84,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	148, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	169, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	170, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	171, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	172, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	173, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	120, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	149, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	170, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	171, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	172, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	173, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	174, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	121, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	106, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
 	106, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	174, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	175, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	175, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	176, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	175, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	176, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -18137,20 +18227,20 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	97,  // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	149, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	157, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	158, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	159, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	160, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	161, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	162, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	169, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	170, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	150, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	158, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	159, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	160, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	161, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	162, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	163, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	170, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	171, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	175, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	176, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
 	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
@@ -18159,7 +18249,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	175, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	176, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
@@ -18167,14 +18257,14 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	176, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	177, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	79,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	79,  // 146: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
 	81,  // 147: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
 	1,   // 148: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
 	1,   // 149: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
 	85,  // 150: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	175, // 151: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	176, // 151: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 152: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	91,  // 153: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
 	92,  // 154: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
@@ -18187,119 +18277,122 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	93,  // 161: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	4,   // 162: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
 	105, // 163: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	177, // 164: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	178, // 164: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	10,  // 165: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	43,  // 166: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	175, // 167: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	176, // 167: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
 	110, // 168: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	108, // 169: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 170: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 171: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 172: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	113, // 173: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	82,  // 174: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	6,   // 175: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 176: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	115, // 177: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	174, // 178: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 179: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 180: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	165, // 181: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	87,  // 182: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 183: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 184: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 185: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 186: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 187: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 188: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	121, // 189: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	120, // 190: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 191: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 192: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	127, // 193: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	126, // 194: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 195: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 196: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	132, // 197: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 198: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 199: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	147, // 200: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	113, // 201: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	130, // 202: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	115, // 203: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	134, // 204: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	131, // 205: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 206: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	132, // 207: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	133, // 208: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	115, // 209: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 210: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	82,  // 211: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	89,  // 212: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	175, // 213: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	178, // 214: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 215: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 216: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	122, // 217: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	106, // 218: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	123, // 219: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	179, // 220: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	102, // 221: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	103, // 222: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 223: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 224: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	142, // 225: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	136, // 226: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	107, // 227: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	114, // 228: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	116, // 229: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	118, // 230: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	119, // 231: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	141, // 232: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	146, // 233: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	140, // 234: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	108, // 235: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	109, // 236: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	111, // 237: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	124, // 238: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	145, // 239: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 240: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	102, // 241: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	103, // 242: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	104, // 243: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	139, // 244: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	138, // 245: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	102, // 246: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	137, // 247: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	117, // 248: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	180, // 249: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	181, // 250: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	182, // 251: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	183, // 252: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	184, // 253: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	185, // 254: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	144, // 255: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	107, // 256: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	125, // 257: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 258: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	128, // 259: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	129, // 260: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	85,  // 261: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	86,  // 262: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	186, // 263: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	187, // 264: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	188, // 265: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	189, // 266: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	190, // 267: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	191, // 268: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	192, // 269: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	21,  // 270: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	122, // 271: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	272, // [272:272] is the sub-list for method output_type
-	272, // [272:272] is the sub-list for method input_type
-	272, // [272:272] is the sub-list for extension type_name
-	272, // [272:272] is the sub-list for extension extendee
-	0,   // [0:272] is the sub-list for field type_name
+	113, // 169: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	108, // 170: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 171: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 172: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 173: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	114, // 174: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	82,  // 175: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	6,   // 176: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 177: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	116, // 178: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	175, // 179: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 180: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 181: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	166, // 182: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	87,  // 183: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 184: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 185: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 186: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 187: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 188: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 189: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	122, // 190: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	121, // 191: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 192: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 193: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	128, // 194: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	127, // 195: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 196: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 197: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	133, // 198: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 199: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 200: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	148, // 201: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	114, // 202: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	131, // 203: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	116, // 204: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	135, // 205: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	132, // 206: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 207: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	133, // 208: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	134, // 209: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	116, // 210: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 211: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	82,  // 212: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	89,  // 213: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	176, // 214: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	113, // 215: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	112, // 216: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	179, // 217: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 218: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 219: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	123, // 220: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	106, // 221: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	124, // 222: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	180, // 223: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	102, // 224: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	103, // 225: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 226: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 227: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	143, // 228: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	137, // 229: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	107, // 230: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	115, // 231: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	117, // 232: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	119, // 233: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	120, // 234: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	142, // 235: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	147, // 236: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	141, // 237: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	108, // 238: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	109, // 239: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	111, // 240: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	125, // 241: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	146, // 242: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 243: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	102, // 244: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	103, // 245: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	104, // 246: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	140, // 247: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	139, // 248: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	102, // 249: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	138, // 250: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	118, // 251: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	181, // 252: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	182, // 253: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	183, // 254: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	184, // 255: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	185, // 256: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	186, // 257: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	145, // 258: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	107, // 259: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	126, // 260: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 261: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	129, // 262: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	130, // 263: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	85,  // 264: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	86,  // 265: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	187, // 266: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	188, // 267: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	189, // 268: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	190, // 269: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	191, // 270: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	192, // 271: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	193, // 272: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	21,  // 273: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	123, // 274: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	275, // [275:275] is the sub-list for method output_type
+	275, // [275:275] is the sub-list for method input_type
+	275, // [275:275] is the sub-list for extension type_name
+	275, // [275:275] is the sub-list for extension extendee
+	0,   // [0:275] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -18447,9 +18540,9 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[81].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[114].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[126].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[98].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[115].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[127].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -18502,7 +18595,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      17,
-			NumMessages:   131,
+			NumMessages:   132,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

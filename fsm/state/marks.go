@@ -22,6 +22,9 @@ func (x *Txn) Invalidation(ref string) *boardpb.Invalidation {
 	return v
 }
 
+// HasInvalidations tells whether any record had a mark before this Txn.
+func (x *Txn) HasInvalidations() bool { return markTable.on(x.b).len() > 0 }
+
 // PutInvalidation marks a record; who and when is filled in here.
 func (x *Txn) PutInvalidation(v *boardpb.Invalidation) {
 	v.Rev, v.TMs, v.WallMs = x.Rev(), x.T(), x.Wall()
@@ -163,6 +166,11 @@ func (b *Board) CitedBy(ref string, each func(citing string) bool) {
 
 // Invalidations is how many records of the board are marked.
 func (b *Board) Invalidations() int { return markTable.in(b.published).len() }
+
+// EachInvalidation visits the invalidations in the order of their refs.
+func (b *Board) EachInvalidation(each func(*boardpb.Invalidation) bool) {
+	markTable.in(b.published).ascend("", b.at, func(_ string, v *boardpb.Invalidation) bool { return v.Rev > b.Rev() || each(v) })
+}
 
 // CitesOf is what a record cites, as far as it is retained.
 func (b *Board) CitesOf(ref string) []string { return b.EntryByRef(ref).GetCites() }

@@ -38,6 +38,14 @@ func (c *Current) Peek(e *boardpb.Entry) *boardpb.Entry {
 	return e
 }
 
+// HasCites tells whether the item cites anything, without loading it.
+func (c *Current) HasCites() bool {
+	if c.Entry == nil {
+		return c.stored.lists&listsCites != 0
+	}
+	return len(c.Entry.Cites) > 0
+}
+
 // Ref names the item without loading it.
 func (c *Current) Ref() Ref {
 	if c.Entry == nil {

@@ -520,6 +520,7 @@ type AttachmentsRow struct {
 	Prerequisite  string                 `protobuf:"bytes,2,opt,name=prerequisite,proto3" json:"prerequisite,omitempty"` // the item whose result this is
 	Attachments   []*pb.Attachment       `protobuf:"bytes,3,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	Withheld      bool                   `protobuf:"varint,4,opt,name=withheld,proto3" json:"withheld,omitempty"` // the caller's credential does not reach the files, so they are left out
+	Mark          *pb.Mark               `protobuf:"bytes,10,opt,name=mark,proto3" json:"mark,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -580,6 +581,13 @@ func (x *AttachmentsRow) GetWithheld() bool {
 		return x.Withheld
 	}
 	return false
+}
+
+func (x *AttachmentsRow) GetMark() *pb.Mark {
+	if x != nil {
+		return x.Mark
+	}
+	return nil
 }
 
 // CheckAttachmentsRequest looks in the store for every file that a board refers to, and copies those that only another
@@ -958,12 +966,14 @@ const file_transport_pb_attachments_proto_rawDesc = "" +
 	"\x05after\x18\x03 \x01(\tR\x05after\"Y\n" +
 	"\x11AttachmentsAnswer\x120\n" +
 	"\x04rows\x18\x01 \x03(\v2\x1c.raftboard.v1.AttachmentsRowR\x04rows\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xa4\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xd2\x01\n" +
 	"\x0eAttachmentsRow\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\"\n" +
 	"\fprerequisite\x18\x02 \x01(\tR\fprerequisite\x12@\n" +
 	"\vattachments\x18\x03 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12\x1a\n" +
-	"\bwithheld\x18\x04 \x01(\bR\bwithheld\"j\n" +
+	"\bwithheld\x18\x04 \x01(\bR\bwithheld\x12,\n" +
+	"\x04mark\x18\n" +
+	" \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"j\n" +
 	"\x17CheckAttachmentsRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12\x16\n" +
 	"\x06verify\x18\x02 \x01(\bR\x06verify\x12!\n" +
@@ -1029,6 +1039,7 @@ var file_transport_pb_attachments_proto_goTypes = []any{
 	(*AttachmentStoreState)(nil),     // 11: raftboard.v1.AttachmentStoreState
 	(*pb.Result)(nil),                // 12: raftboard.board.v1.Result
 	(*pb.Attachment)(nil),            // 13: raftboard.board.v1.Attachment
+	(*pb.Mark)(nil),                  // 14: raftboard.board.v1.Mark
 }
 var file_transport_pb_attachments_proto_depIdxs = []int32{
 	1,  // 0: raftboard.v1.UploadRequest.start:type_name -> raftboard.v1.UploadStart
@@ -1038,20 +1049,21 @@ var file_transport_pb_attachments_proto_depIdxs = []int32{
 	13, // 4: raftboard.v1.DownloadResponse.attachment:type_name -> raftboard.board.v1.Attachment
 	7,  // 5: raftboard.v1.AttachmentsAnswer.rows:type_name -> raftboard.v1.AttachmentsRow
 	13, // 6: raftboard.v1.AttachmentsRow.attachments:type_name -> raftboard.board.v1.Attachment
-	12, // 7: raftboard.v1.CheckAttachmentsResponse.failure:type_name -> raftboard.board.v1.Result
-	10, // 8: raftboard.v1.CheckAttachmentsResponse.problems:type_name -> raftboard.v1.AttachmentProblem
-	13, // 9: raftboard.v1.AttachmentProblem.attachment:type_name -> raftboard.board.v1.Attachment
-	0,  // 10: raftboard.v1.Attachments.Upload:input_type -> raftboard.v1.UploadRequest
-	3,  // 11: raftboard.v1.Attachments.Download:input_type -> raftboard.v1.DownloadRequest
-	8,  // 12: raftboard.v1.Attachments.Check:input_type -> raftboard.v1.CheckAttachmentsRequest
-	2,  // 13: raftboard.v1.Attachments.Upload:output_type -> raftboard.v1.UploadResponse
-	4,  // 14: raftboard.v1.Attachments.Download:output_type -> raftboard.v1.DownloadResponse
-	9,  // 15: raftboard.v1.Attachments.Check:output_type -> raftboard.v1.CheckAttachmentsResponse
-	13, // [13:16] is the sub-list for method output_type
-	10, // [10:13] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	14, // 7: raftboard.v1.AttachmentsRow.mark:type_name -> raftboard.board.v1.Mark
+	12, // 8: raftboard.v1.CheckAttachmentsResponse.failure:type_name -> raftboard.board.v1.Result
+	10, // 9: raftboard.v1.CheckAttachmentsResponse.problems:type_name -> raftboard.v1.AttachmentProblem
+	13, // 10: raftboard.v1.AttachmentProblem.attachment:type_name -> raftboard.board.v1.Attachment
+	0,  // 11: raftboard.v1.Attachments.Upload:input_type -> raftboard.v1.UploadRequest
+	3,  // 12: raftboard.v1.Attachments.Download:input_type -> raftboard.v1.DownloadRequest
+	8,  // 13: raftboard.v1.Attachments.Check:input_type -> raftboard.v1.CheckAttachmentsRequest
+	2,  // 14: raftboard.v1.Attachments.Upload:output_type -> raftboard.v1.UploadResponse
+	4,  // 15: raftboard.v1.Attachments.Download:output_type -> raftboard.v1.DownloadResponse
+	9,  // 16: raftboard.v1.Attachments.Check:output_type -> raftboard.v1.CheckAttachmentsResponse
+	14, // [14:17] is the sub-list for method output_type
+	11, // [11:14] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_attachments_proto_init() }

@@ -99,6 +99,7 @@ type FindAnswer struct {
 	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`                   // records that match
 	Searched      uint64                 `protobuf:"varint,3,opt,name=searched,proto3" json:"searched,omitempty"`             // records that were looked at
 	LeftOut       []string               `protobuf:"bytes,4,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // what the search could not look at, in words
+	Unmatched     []string               `protobuf:"bytes,5,rep,name=unmatched,proto3" json:"unmatched,omitempty"`            // the words of the query that no searched record has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -157,6 +158,13 @@ func (x *FindAnswer) GetSearched() uint64 {
 func (x *FindAnswer) GetLeftOut() []string {
 	if x != nil {
 		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *FindAnswer) GetUnmatched() []string {
+	if x != nil {
+		return x.Unmatched
 	}
 	return nil
 }
@@ -452,13 +460,14 @@ const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06offset\x18\x04 \x01(\rR\x06offset\"\x80\x01\n" +
+	"\x06offset\x18\x04 \x01(\rR\x06offset\"\x9e\x01\n" +
 	"\n" +
 	"FindAnswer\x12%\n" +
 	"\x04hits\x18\x01 \x03(\v2\x11.raftboard.v1.HitR\x04hits\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x1a\n" +
 	"\bsearched\x18\x03 \x01(\x04R\bsearched\x12\x19\n" +
-	"\bleft_out\x18\x04 \x03(\tR\aleftOut\"\xd2\x02\n" +
+	"\bleft_out\x18\x04 \x03(\tR\aleftOut\x12\x1c\n" +
+	"\tunmatched\x18\x05 \x03(\tR\tunmatched\"\xd2\x02\n" +
 	"\x03Hit\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +

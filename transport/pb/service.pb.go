@@ -2704,6 +2704,7 @@ type Preview struct {
 	Ref           string                 `protobuf:"bytes,4,opt,name=ref,proto3" json:"ref,omitempty"`            // of a value: key@version
 	Gone          bool                   `protobuf:"varint,5,opt,name=gone,proto3" json:"gone,omitempty"`         // the board no longer has that version
 	Withheld      bool                   `protobuf:"varint,6,opt,name=withheld,proto3" json:"withheld,omitempty"` // it is stored under a key that the caller's credential does not reach
+	Mark          *pb.Mark               `protobuf:"bytes,7,opt,name=mark,proto3" json:"mark,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2778,6 +2779,13 @@ func (x *Preview) GetWithheld() bool {
 		return x.Withheld
 	}
 	return false
+}
+
+func (x *Preview) GetMark() *pb.Mark {
+	if x != nil {
+		return x.Mark
+	}
+	return nil
 }
 
 type FailuresAnswer struct {
@@ -3873,6 +3881,7 @@ type ViewQuery struct {
 	Nonce         string                 `protobuf:"bytes,4,opt,name=nonce,proto3" json:"nonce,omitempty"`                                 // in the tags of the fence: 8 to 64 of A-Z a-z 0-9 _ -
 	Mine          bool                   `protobuf:"varint,5,opt,name=mine,proto3" json:"mine,omitempty"`                                  // also show what the caller wrote
 	About         string                 `protobuf:"bytes,6,opt,name=about,proto3" json:"about,omitempty"`                                 // after the pins, show what matches these words, the best first; as FindQuery.text
+	Job           *pb.AttemptRef         `protobuf:"bytes,7,opt,name=job,proto3" json:"job,omitempty"`                                     // leave out only what this attempt of the caller wrote; generation 0 is the latest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3947,6 +3956,13 @@ func (x *ViewQuery) GetAbout() string {
 		return x.About
 	}
 	return ""
+}
+
+func (x *ViewQuery) GetJob() *pb.AttemptRef {
+	if x != nil {
+		return x.Job
+	}
+	return nil
 }
 
 type TraceQuery struct {
@@ -5710,7 +5726,8 @@ type GetAnswer struct {
 	Count         uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"` // items of an append key
 	Lease         *pb.Lease              `protobuf:"bytes,3,opt,name=lease,proto3" json:"lease,omitempty"`  // of a leased key
 	Mode          pb.Mode                `protobuf:"varint,4,opt,name=mode,proto3,enum=raftboard.board.v1.Mode" json:"mode,omitempty"`
-	Mark          *pb.Mark               `protobuf:"bytes,5,opt,name=mark,proto3" json:"mark,omitempty"` // when there is something to know of it
+	Mark          *pb.Mark               `protobuf:"bytes,5,opt,name=mark,proto3" json:"mark,omitempty"`                               // when there is something to know of it
+	InputNotes    *pb.InputNotes         `protobuf:"bytes,6,opt,name=input_notes,json=inputNotes,proto3" json:"input_notes,omitempty"` // of a held item: what its claim would say now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5776,6 +5793,13 @@ func (x *GetAnswer) GetMode() pb.Mode {
 func (x *GetAnswer) GetMark() *pb.Mark {
 	if x != nil {
 		return x.Mark
+	}
+	return nil
+}
+
+func (x *GetAnswer) GetInputNotes() *pb.InputNotes {
+	if x != nil {
+		return x.InputNotes
 	}
 	return nil
 }
@@ -6525,6 +6549,8 @@ type ItemResult struct {
 	ResultRef        string                 `protobuf:"bytes,4,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`
 	InputGone        bool                   `protobuf:"varint,5,opt,name=input_gone,json=inputGone,proto3" json:"input_gone,omitempty"` // the board no longer has that version
 	ResultGone       bool                   `protobuf:"varint,6,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
+	InputMark        *pb.Mark               `protobuf:"bytes,30,opt,name=input_mark,json=inputMark,proto3" json:"input_mark,omitempty"`
+	ResultMark       *pb.Mark               `protobuf:"bytes,31,opt,name=result_mark,json=resultMark,proto3" json:"result_mark,omitempty"`
 	Worker           string                 `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
 	Attempts         uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	DoneWallMs       int64                  `protobuf:"varint,9,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
@@ -6613,6 +6639,20 @@ func (x *ItemResult) GetResultGone() bool {
 		return x.ResultGone
 	}
 	return false
+}
+
+func (x *ItemResult) GetInputMark() *pb.Mark {
+	if x != nil {
+		return x.InputMark
+	}
+	return nil
+}
+
+func (x *ItemResult) GetResultMark() *pb.Mark {
+	if x != nil {
+		return x.ResultMark
+	}
+	return nil
 }
 
 func (x *ItemResult) GetWorker() string {
@@ -7236,6 +7276,8 @@ type DiffItem struct {
 	After         *pb.Entry              `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`                                 // the newest version at to_rev: of what went, its tombstone
 	CountBefore   uint64                 `protobuf:"varint,5,opt,name=count_before,json=countBefore,proto3" json:"count_before,omitempty"` // items of an append key
 	CountAfter    uint64                 `protobuf:"varint,6,opt,name=count_after,json=countAfter,proto3" json:"count_after,omitempty"`
+	BeforeMark    *pb.Mark               `protobuf:"bytes,7,opt,name=before_mark,json=beforeMark,proto3" json:"before_mark,omitempty"` // as of now
+	AfterMark     *pb.Mark               `protobuf:"bytes,8,opt,name=after_mark,json=afterMark,proto3" json:"after_mark,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7310,6 +7352,20 @@ func (x *DiffItem) GetCountAfter() uint64 {
 		return x.CountAfter
 	}
 	return 0
+}
+
+func (x *DiffItem) GetBeforeMark() *pb.Mark {
+	if x != nil {
+		return x.BeforeMark
+	}
+	return nil
+}
+
+func (x *DiffItem) GetAfterMark() *pb.Mark {
+	if x != nil {
+		return x.AfterMark
+	}
+	return nil
 }
 
 type DiffAnswer struct {
@@ -7565,6 +7621,7 @@ type ViewAnswer struct {
 	MissingPins   uint64                 `protobuf:"varint,5,opt,name=missing_pins,json=missingPins,proto3" json:"missing_pins,omitempty"` // those of them that are pinned
 	AdviceFrom    uint32                 `protobuf:"varint,6,opt,name=advice_from,json=adviceFrom,proto3" json:"advice_from,omitempty"`    // these bytes of text say how a shell finds what is not shown;
 	AdviceTo      uint32                 `protobuf:"varint,7,opt,name=advice_to,json=adviceTo,proto3" json:"advice_to,omitempty"`          // both are 0 if text has no such advice
+	Unmatched     []string               `protobuf:"bytes,8,rep,name=unmatched,proto3" json:"unmatched,omitempty"`                         // the words of about that no ranked entry has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7646,6 +7703,13 @@ func (x *ViewAnswer) GetAdviceTo() uint32 {
 		return x.AdviceTo
 	}
 	return 0
+}
+
+func (x *ViewAnswer) GetUnmatched() []string {
+	if x != nil {
+		return x.Unmatched
+	}
+	return nil
 }
 
 // ContentAnswer is what a key says: a JSON string as its text, another value as its JSON, items of
@@ -9242,6 +9306,7 @@ type WatchResponse struct {
 	//	*WatchResponse_Cut
 	Message       isWatchResponse_Message `protobuf_oneof:"message"`
 	Live          bool                    `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"` // there is no more by now: the watch may go on in Watches
+	Mark          *pb.Mark                `protobuf:"bytes,8,opt,name=mark,proto3" json:"mark,omitempty"`  // of entry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9342,6 +9407,13 @@ func (x *WatchResponse) GetLive() bool {
 		return x.Live
 	}
 	return false
+}
+
+func (x *WatchResponse) GetMark() *pb.Mark {
+	if x != nil {
+		return x.Mark
+	}
+	return nil
 }
 
 type isWatchResponse_Message interface {
@@ -9654,6 +9726,7 @@ type WatchEvent struct {
 	Event         *pb.Event              `protobuf:"bytes,1,opt,name=event,proto3" json:"event,omitempty"`
 	Entry         *pb.Entry              `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
 	ValueGone     bool                   `protobuf:"varint,3,opt,name=value_gone,json=valueGone,proto3" json:"value_gone,omitempty"`
+	Mark          *pb.Mark               `protobuf:"bytes,4,opt,name=mark,proto3" json:"mark,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9707,6 +9780,13 @@ func (x *WatchEvent) GetValueGone() bool {
 		return x.ValueGone
 	}
 	return false
+}
+
+func (x *WatchEvent) GetMark() *pb.Mark {
+	if x != nil {
+		return x.Mark
+	}
+	return nil
 }
 
 type Bookmark struct {
@@ -12849,7 +12929,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13041,14 +13121,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\t \x01(\v2\x15.raftboard.v1.PreviewR\x06result\x12+\n" +
 	"\x05error\x18\n" +
 	" \x01(\v2\x15.raftboard.v1.PreviewR\x05error\x12+\n" +
-	"\x05value\x18\v \x01(\v2\x15.raftboard.v1.PreviewR\x05value\"\x93\x01\n" +
+	"\x05value\x18\v \x01(\v2\x15.raftboard.v1.PreviewR\x05value\"\xc1\x01\n" +
 	"\aPreview\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1c\n" +
 	"\ttruncated\x18\x03 \x01(\bR\ttruncated\x12\x10\n" +
 	"\x03ref\x18\x04 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04gone\x18\x05 \x01(\bR\x04gone\x12\x1a\n" +
-	"\bwithheld\x18\x06 \x01(\bR\bwithheld\"\x8a\x01\n" +
+	"\bwithheld\x18\x06 \x01(\bR\bwithheld\x12,\n" +
+	"\x04mark\x18\a \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"\x8a\x01\n" +
 	"\x0eFailuresAnswer\x122\n" +
 	"\x06groups\x18\x01 \x03(\v2\x1a.raftboard.v1.FailureGroupR\x06groups\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x16\n" +
@@ -13137,14 +13218,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"StatsQuery\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\bR\x04room\"\r\n" +
-	"\vBoardsQuery\"\xa4\x01\n" +
+	"\vBoardsQuery\"\xd6\x01\n" +
 	"\tViewQuery\x12\x1c\n" +
 	"\tsubscribe\x18\x01 \x03(\tR\tsubscribe\x12\x16\n" +
 	"\x06pinned\x18\x02 \x03(\tR\x06pinned\x12!\n" +
 	"\flimit_tokens\x18\x03 \x01(\rR\vlimitTokens\x12\x14\n" +
 	"\x05nonce\x18\x04 \x01(\tR\x05nonce\x12\x12\n" +
 	"\x04mine\x18\x05 \x01(\bR\x04mine\x12\x14\n" +
-	"\x05about\x18\x06 \x01(\tR\x05about\"J\n" +
+	"\x05about\x18\x06 \x01(\tR\x05about\x120\n" +
+	"\x03job\x18\a \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\"J\n" +
 	"\n" +
 	"TraceQuery\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x14\n" +
@@ -13270,13 +13352,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x18.raftboard.v1.RunsAnswerH\x00R\x04runs\x125\n" +
 	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06review\x12D\n" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachmentsB\b\n" +
-	"\x06answer\"\xdf\x01\n" +
+	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12/\n" +
 	"\x05lease\x18\x03 \x01(\v2\x19.raftboard.board.v1.LeaseR\x05lease\x12,\n" +
 	"\x04mode\x18\x04 \x01(\x0e2\x18.raftboard.board.v1.ModeR\x04mode\x12,\n" +
-	"\x04mark\x18\x05 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"\xb6\x01\n" +
+	"\x04mark\x18\x05 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\x12?\n" +
+	"\vinput_notes\x18\x06 \x01(\v2\x1e.raftboard.board.v1.InputNotesR\n" +
+	"inputNotes\"\xb6\x01\n" +
 	"\rHistoryAnswer\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.raftboard.board.v1.EntryR\aentries\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12%\n" +
@@ -13346,7 +13430,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xce\x05\n" +
+	"incomplete\"\xc2\x06\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -13357,7 +13441,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"input_gone\x18\x05 \x01(\bR\tinputGone\x12\x1f\n" +
 	"\vresult_gone\x18\x06 \x01(\bR\n" +
-	"resultGone\x12\x16\n" +
+	"resultGone\x127\n" +
+	"\n" +
+	"input_mark\x18\x1e \x01(\v2\x18.raftboard.board.v1.MarkR\tinputMark\x129\n" +
+	"\vresult_mark\x18\x1f \x01(\v2\x18.raftboard.board.v1.MarkR\n" +
+	"resultMark\x12\x16\n" +
 	"\x06worker\x18\a \x01(\tR\x06worker\x12\x1a\n" +
 	"\battempts\x18\b \x01(\rR\battempts\x12 \n" +
 	"\fdone_wall_ms\x18\t \x01(\x03R\n" +
@@ -13431,7 +13519,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05usage\x18\x01 \x01(\v2\x19.raftboard.board.v1.UsageR\x05usage\x12\x18\n" +
 	"\asamples\x18\x02 \x01(\x04R\asamples\x12\x15\n" +
 	"\x06p95_ms\x18\x03 \x01(\x03R\x05p95Ms\x12\x19\n" +
-	"\blease_ms\x18\x04 \x01(\x03R\aleaseMs\"\xf2\x01\n" +
+	"\blease_ms\x18\x04 \x01(\x03R\aleaseMs\"\xe6\x02\n" +
 	"\bDiffItem\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
 	"\x06change\x18\x02 \x01(\x0e2\x14.raftboard.v1.ChangeR\x06change\x121\n" +
@@ -13439,7 +13527,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\v2\x19.raftboard.board.v1.EntryR\x05after\x12!\n" +
 	"\fcount_before\x18\x05 \x01(\x04R\vcountBefore\x12\x1f\n" +
 	"\vcount_after\x18\x06 \x01(\x04R\n" +
-	"countAfter\"\x80\x01\n" +
+	"countAfter\x129\n" +
+	"\vbefore_mark\x18\a \x01(\v2\x18.raftboard.board.v1.MarkR\n" +
+	"beforeMark\x127\n" +
+	"\n" +
+	"after_mark\x18\b \x01(\v2\x18.raftboard.board.v1.MarkR\tafterMark\"\x80\x01\n" +
 	"\n" +
 	"DiffAnswer\x12,\n" +
 	"\x05items\x18\x01 \x03(\v2\x16.raftboard.v1.DiffItemR\x05items\x12\x19\n" +
@@ -13465,7 +13557,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"oldest_why\x18\t \x01(\tR\toldestWhy\x12\x1b\n" +
 	"\tmax_bytes\x18\n" +
 	" \x01(\x04R\bmaxBytes\x12!\n" +
-	"\fmemory_bytes\x18\v \x01(\x04R\vmemoryBytes\"\xcc\x01\n" +
+	"\fmemory_bytes\x18\v \x01(\x04R\vmemoryBytes\"\xea\x01\n" +
 	"\n" +
 	"ViewAnswer\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
@@ -13475,7 +13567,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fmissing_pins\x18\x05 \x01(\x04R\vmissingPins\x12\x1f\n" +
 	"\vadvice_from\x18\x06 \x01(\rR\n" +
 	"adviceFrom\x12\x1b\n" +
-	"\tadvice_to\x18\a \x01(\rR\badviceTo\"\x8d\x04\n" +
+	"\tadvice_to\x18\a \x01(\rR\badviceTo\x12\x1c\n" +
+	"\tunmatched\x18\b \x03(\tR\tunmatched\"\x8d\x04\n" +
 	"\rContentAnswer\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\tR\acontent\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12\x18\n" +
@@ -13609,7 +13702,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vincarnation\x18\b \x01(\tR\vincarnation\x12\x1c\n" +
 	"\texecution\x18\n" +
 	" \x01(\tR\texecutionB\a\n" +
-	"\x05start\"\xf1\x02\n" +
+	"\x05start\"\x9f\x03\n" +
 	"\rWatchResponse\x123\n" +
 	"\x06opened\x18\x01 \x01(\v2\x19.raftboard.v1.WatchOpenedH\x00R\x06opened\x121\n" +
 	"\x05entry\x18\x02 \x01(\v2\x19.raftboard.board.v1.EntryH\x00R\x05entry\x12>\n" +
@@ -13617,7 +13710,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06events\x18\x04 \x01(\v2\x19.raftboard.v1.WatchEventsH\x00R\x06events\x124\n" +
 	"\bbookmark\x18\x05 \x01(\v2\x16.raftboard.v1.BookmarkH\x00R\bbookmark\x12.\n" +
 	"\x03cut\x18\x06 \x01(\v2\x1a.raftboard.board.v1.ResultH\x00R\x03cut\x12\x12\n" +
-	"\x04live\x18\a \x01(\bR\x04liveB\t\n" +
+	"\x04live\x18\a \x01(\bR\x04live\x12,\n" +
+	"\x04mark\x18\b \x01(\v2\x18.raftboard.board.v1.MarkR\x04markB\t\n" +
 	"\amessage\"R\n" +
 	"\x0eWatchesRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x120\n" +
@@ -13633,13 +13727,14 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vSnapshotEnd\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\"?\n" +
 	"\vWatchEvents\x120\n" +
-	"\x06events\x18\x01 \x03(\v2\x18.raftboard.v1.WatchEventR\x06events\"\x8d\x01\n" +
+	"\x06events\x18\x01 \x03(\v2\x18.raftboard.v1.WatchEventR\x06events\"\xbb\x01\n" +
 	"\n" +
 	"WatchEvent\x12/\n" +
 	"\x05event\x18\x01 \x01(\v2\x19.raftboard.board.v1.EventR\x05event\x12/\n" +
 	"\x05entry\x18\x02 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x1d\n" +
 	"\n" +
-	"value_gone\x18\x03 \x01(\bR\tvalueGone\"\x1c\n" +
+	"value_gone\x18\x03 \x01(\bR\tvalueGone\x12,\n" +
+	"\x04mark\x18\x04 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"\x1c\n" +
 	"\bBookmark\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\"]\n" +
 	"\rExportRequest\x12\x14\n" +
@@ -14124,57 +14219,59 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*pb.QueueRule)(nil),         // 178: raftboard.board.v1.QueueRule
 	(*pb.NamespaceCounts)(nil),   // 179: raftboard.board.v1.NamespaceCounts
 	(*pb.Ended)(nil),             // 180: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),           // 181: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),           // 182: raftboard.v1.ProcessRow
-	(*pb.Execution)(nil),         // 183: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 184: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 185: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 186: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 187: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 188: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 189: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 190: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 191: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 192: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 193: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 194: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 195: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 196: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 197: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 198: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 199: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 200: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 201: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 202: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 203: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 204: raftboard.v1.AttachmentsAnswer
-	(*pb.Entry)(nil),             // 205: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 206: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 207: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),              // 208: raftboard.board.v1.Mark
-	(*AttemptRow)(nil),           // 209: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 210: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 211: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 212: raftboard.board.v1.Attachment
-	(*pb.Event)(nil),             // 213: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 214: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 215: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 216: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 217: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 218: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 219: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 220: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 221: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 222: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 223: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 224: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 225: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 226: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 227: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 228: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 229: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 230: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 231: raftboard.board.v1.Actor
+	(*pb.Mark)(nil),              // 181: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 182: raftboard.board.v1.ItemStatus
+	(*ProcessRow)(nil),           // 183: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 184: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 185: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 186: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 187: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 188: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 189: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 190: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 191: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 192: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 193: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 194: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 195: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 196: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 197: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 198: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 199: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 200: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 201: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 202: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 203: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 204: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 205: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 206: raftboard.v1.AttachmentsAnswer
+	(*pb.Entry)(nil),             // 207: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 208: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 209: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 210: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 211: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 212: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 213: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 214: raftboard.board.v1.Attachment
+	(*pb.Event)(nil),             // 215: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 216: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 217: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 218: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 219: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 220: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 221: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 222: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 223: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 224: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 225: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 226: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 227: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 228: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 229: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 230: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 231: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 232: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 233: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	153, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -14247,249 +14344,258 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	27,  // 67: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
 	27,  // 68: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
 	27,  // 69: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	29,  // 70: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	31,  // 71: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	32,  // 72: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	181, // 73: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	179, // 74: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	34,  // 75: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	27,  // 76: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	182, // 77: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	36,  // 78: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	38,  // 79: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	183, // 80: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	154, // 81: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 82: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	180, // 83: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	59,  // 84: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	60,  // 85: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	62,  // 86: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	63,  // 87: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	64,  // 88: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	70,  // 89: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	71,  // 90: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	72,  // 91: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	78,  // 92: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	93,  // 93: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	80,  // 94: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	82,  // 95: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	81,  // 96: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	89,  // 97: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	90,  // 98: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	77,  // 99: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	66,  // 100: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	67,  // 101: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	25,  // 102: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	84,  // 103: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	87,  // 104: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	85,  // 105: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	86,  // 106: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	88,  // 107: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	56,  // 108: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	184, // 109: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	185, // 110: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	186, // 111: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	187, // 112: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	188, // 113: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	189, // 114: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	190, // 115: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	191, // 116: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	192, // 117: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	193, // 118: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	40,  // 119: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	194, // 120: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 121: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 122: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	28,  // 123: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	30,  // 124: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	33,  // 125: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	35,  // 126: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	37,  // 127: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	195, // 128: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	196, // 129: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	197, // 130: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	198, // 131: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	199, // 132: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	200, // 133: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	201, // 134: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	202, // 135: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	203, // 136: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	204, // 137: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	205, // 138: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	206, // 139: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	207, // 140: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	208, // 141: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	205, // 142: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	208, // 143: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	61,  // 144: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	205, // 145: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	206, // 146: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	208, // 147: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	65,  // 148: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	206, // 149: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	181, // 150: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	209, // 151: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	210, // 152: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	179, // 153: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	206, // 154: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 155: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	211, // 156: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 157: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	68,  // 158: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	181, // 159: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	210, // 160: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	212, // 161: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	212, // 162: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	213, // 163: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	214, // 164: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	179, // 165: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	215, // 166: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	73,  // 167: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	216, // 168: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	179, // 169: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	213, // 170: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	217, // 171: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	75,  // 172: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	74,  // 173: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	218, // 174: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	207, // 175: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	219, // 176: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 177: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	205, // 178: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	205, // 179: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	76,  // 180: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	79,  // 181: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	220, // 182: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	208, // 183: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	205, // 184: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	208, // 185: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	83,  // 186: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	92,  // 187: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	205, // 188: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	221, // 189: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	222, // 190: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	223, // 191: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	224, // 192: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	84,  // 193: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	225, // 194: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	92,  // 195: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	91,  // 196: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	209, // 197: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	211, // 198: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	210, // 199: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	218, // 200: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	226, // 201: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	227, // 202: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	206, // 203: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 204: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 205: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	95,  // 206: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	94,  // 207: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 208: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	58,  // 209: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	97,  // 210: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	96,  // 211: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 212: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	177, // 213: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	102, // 214: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	205, // 215: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	103, // 216: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	104, // 217: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	106, // 218: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	154, // 219: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	98,  // 220: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	99,  // 221: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	105, // 222: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	213, // 223: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	205, // 224: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	109, // 225: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	110, // 226: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	111, // 227: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	228, // 228: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	220, // 229: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 230: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 231: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	79,  // 232: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	114, // 233: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	117, // 234: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	116, // 235: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	229, // 236: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	115, // 237: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 238: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 239: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 240: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	230, // 241: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	231, // 242: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	230, // 243: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 244: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	230, // 245: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 246: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	230, // 247: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	136, // 248: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	230, // 249: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	230, // 250: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 251: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	230, // 252: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	153, // 253: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	143, // 254: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	154, // 255: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 256: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	144, // 257: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	154, // 258: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 259: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 260: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 261: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 262: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 263: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 264: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 265: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 266: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	118, // 267: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	120, // 268: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	122, // 269: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	124, // 270: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	126, // 271: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	128, // 272: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	130, // 273: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	132, // 274: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	134, // 275: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	137, // 276: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	139, // 277: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	141, // 278: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	143, // 279: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	145, // 280: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	147, // 281: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	151, // 282: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	149, // 283: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 284: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 285: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 286: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 287: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 288: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 289: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 290: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	119, // 291: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	121, // 292: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	123, // 293: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	125, // 294: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	127, // 295: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	129, // 296: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	131, // 297: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	133, // 298: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	135, // 299: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	138, // 300: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	140, // 301: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	142, // 302: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	144, // 303: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	146, // 304: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	148, // 305: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	152, // 306: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	150, // 307: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	284, // [284:308] is the sub-list for method output_type
-	260, // [260:284] is the sub-list for method input_type
-	260, // [260:260] is the sub-list for extension type_name
-	260, // [260:260] is the sub-list for extension extendee
-	0,   // [0:260] is the sub-list for field type_name
+	181, // 70: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	29,  // 71: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	31,  // 72: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	32,  // 73: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	182, // 74: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	179, // 75: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	34,  // 76: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	27,  // 77: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	183, // 78: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	36,  // 79: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	38,  // 80: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	184, // 81: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	185, // 82: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	154, // 83: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 84: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	180, // 85: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	59,  // 86: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	60,  // 87: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	62,  // 88: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	63,  // 89: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	64,  // 90: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	70,  // 91: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	71,  // 92: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	72,  // 93: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	78,  // 94: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	93,  // 95: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	80,  // 96: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	82,  // 97: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	81,  // 98: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	89,  // 99: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	90,  // 100: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	77,  // 101: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	66,  // 102: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	67,  // 103: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	25,  // 104: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	84,  // 105: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	87,  // 106: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	85,  // 107: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	86,  // 108: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	88,  // 109: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	56,  // 110: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	186, // 111: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	187, // 112: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	188, // 113: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	189, // 114: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	190, // 115: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	191, // 116: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	192, // 117: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	193, // 118: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	194, // 119: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	195, // 120: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	40,  // 121: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	196, // 122: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 123: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 124: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	28,  // 125: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	30,  // 126: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	33,  // 127: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	35,  // 128: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	37,  // 129: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	197, // 130: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	198, // 131: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	199, // 132: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	200, // 133: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	201, // 134: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	202, // 135: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	203, // 136: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	204, // 137: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	205, // 138: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	206, // 139: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	207, // 140: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	208, // 141: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	209, // 142: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	181, // 143: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	210, // 144: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	207, // 145: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	181, // 146: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	61,  // 147: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	207, // 148: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	208, // 149: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	181, // 150: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	65,  // 151: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	208, // 152: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	182, // 153: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	211, // 154: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	212, // 155: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	179, // 156: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	208, // 157: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 158: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	213, // 159: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	69,  // 160: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	68,  // 161: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	181, // 162: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	181, // 163: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	182, // 164: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	212, // 165: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	214, // 166: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	214, // 167: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	215, // 168: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	216, // 169: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	179, // 170: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	217, // 171: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	73,  // 172: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	218, // 173: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	179, // 174: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	215, // 175: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	219, // 176: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	75,  // 177: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	74,  // 178: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	220, // 179: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	209, // 180: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	221, // 181: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 182: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	207, // 183: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	207, // 184: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	181, // 185: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	181, // 186: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	76,  // 187: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	79,  // 188: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	222, // 189: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	181, // 190: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	207, // 191: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	181, // 192: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	83,  // 193: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	92,  // 194: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	207, // 195: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	223, // 196: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	224, // 197: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	225, // 198: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	226, // 199: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	84,  // 200: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	227, // 201: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	92,  // 202: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	91,  // 203: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	211, // 204: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	213, // 205: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	212, // 206: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	220, // 207: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	228, // 208: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	229, // 209: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	208, // 210: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 211: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 212: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	95,  // 213: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	94,  // 214: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 215: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	58,  // 216: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	97,  // 217: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	96,  // 218: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 219: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	177, // 220: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	102, // 221: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	207, // 222: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	103, // 223: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	104, // 224: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	106, // 225: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	154, // 226: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	181, // 227: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	98,  // 228: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	99,  // 229: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	105, // 230: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	215, // 231: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	207, // 232: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	181, // 233: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	109, // 234: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	110, // 235: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	111, // 236: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	230, // 237: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	222, // 238: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 239: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 240: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	79,  // 241: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	114, // 242: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	117, // 243: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	116, // 244: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	231, // 245: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	115, // 246: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 247: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 248: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 249: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	232, // 250: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	233, // 251: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	232, // 252: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 253: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	232, // 254: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 255: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	232, // 256: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	136, // 257: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	232, // 258: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	232, // 259: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	136, // 260: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	232, // 261: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	153, // 262: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	143, // 263: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	154, // 264: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 265: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	144, // 266: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	154, // 267: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 268: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 269: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 270: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 271: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 272: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 273: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 274: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 275: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	118, // 276: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	120, // 277: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	122, // 278: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	124, // 279: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	126, // 280: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	128, // 281: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	130, // 282: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	132, // 283: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	134, // 284: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	137, // 285: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	139, // 286: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	141, // 287: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	143, // 288: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	145, // 289: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	147, // 290: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	151, // 291: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	149, // 292: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 293: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 294: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 295: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 296: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 297: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 298: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 299: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	119, // 300: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	121, // 301: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	123, // 302: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	125, // 303: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	127, // 304: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	129, // 305: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	131, // 306: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	133, // 307: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	135, // 308: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	138, // 309: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	140, // 310: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	142, // 311: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	144, // 312: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	146, // 313: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	148, // 314: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	152, // 315: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	150, // 316: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	293, // [293:317] is the sub-list for method output_type
+	269, // [269:293] is the sub-list for method input_type
+	269, // [269:269] is the sub-list for extension type_name
+	269, // [269:269] is the sub-list for extension extendee
+	0,   // [0:269] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

@@ -324,20 +324,22 @@ func (x *NewsQuery) GetHeldBy() string {
 }
 
 type NewsAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Fresh         bool                   `protobuf:"varint,1,opt,name=fresh,proto3" json:"fresh,omitempty"`                                     // something below happened after after_rev. Without it, only unread can be set
-	Unread        uint32                 `protobuf:"varint,2,opt,name=unread,proto3" json:"unread,omitempty"`                                   // messages, counted up to 1,000; they are reported until they are marked as read
-	Senders       []string               `protobuf:"bytes,3,rep,name=senders,proto3" json:"senders,omitempty"`                                  // of those: the first 5
-	Lost          []*pb.Ended            `protobuf:"bytes,4,rep,name=lost,proto3" json:"lost,omitempty"`                                        // items that were cancelled or lost, and locks
-	SentBack      []*SentBack            `protobuf:"bytes,5,rep,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`                // the caller's results that were sent back, and are not done again; the first 20
-	MoreSentBack  uint32                 `protobuf:"varint,6,opt,name=more_sent_back,json=moreSentBack,proto3" json:"more_sent_back,omitempty"` // counted up to 1,000
-	Plan          []*PlanChange          `protobuf:"bytes,7,rep,name=plan,proto3" json:"plan,omitempty"`                                        // keys of the plan and the objective that others wrote or deleted; the first 20
-	MorePlan      uint32                 `protobuf:"varint,8,opt,name=more_plan,json=morePlan,proto3" json:"more_plan,omitempty"`
-	AfterRev      uint64                 `protobuf:"varint,9,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // the two positions that the answer starts from
-	AfterMessage  uint64                 `protobuf:"varint,10,opt,name=after_message,json=afterMessage,proto3" json:"after_message,omitempty"`
-	ReadAhead     []uint64               `protobuf:"varint,11,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // the messages behind after_message that count as read
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Fresh           bool                   `protobuf:"varint,1,opt,name=fresh,proto3" json:"fresh,omitempty"`                                     // something below happened after after_rev. Without it, only unread can be set
+	Unread          uint32                 `protobuf:"varint,2,opt,name=unread,proto3" json:"unread,omitempty"`                                   // messages, counted up to 1,000; they are reported until they are marked as read
+	Senders         []string               `protobuf:"bytes,3,rep,name=senders,proto3" json:"senders,omitempty"`                                  // of those: the first 5
+	Lost            []*pb.Ended            `protobuf:"bytes,4,rep,name=lost,proto3" json:"lost,omitempty"`                                        // items that were cancelled or lost, and locks
+	SentBack        []*SentBack            `protobuf:"bytes,5,rep,name=sent_back,json=sentBack,proto3" json:"sent_back,omitempty"`                // the caller's results that were sent back, and are not done again; the first 20
+	MoreSentBack    uint32                 `protobuf:"varint,6,opt,name=more_sent_back,json=moreSentBack,proto3" json:"more_sent_back,omitempty"` // counted up to 1,000
+	Plan            []*PlanChange          `protobuf:"bytes,7,rep,name=plan,proto3" json:"plan,omitempty"`                                        // keys of the plan and the objective that others wrote or deleted; the first 20
+	MorePlan        uint32                 `protobuf:"varint,8,opt,name=more_plan,json=morePlan,proto3" json:"more_plan,omitempty"`
+	AfterRev        uint64                 `protobuf:"varint,9,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // the two positions that the answer starts from
+	AfterMessage    uint64                 `protobuf:"varint,10,opt,name=after_message,json=afterMessage,proto3" json:"after_message,omitempty"`
+	ReadAhead       []uint64               `protobuf:"varint,11,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // the messages behind after_message that count as read
+	Invalidated     []*InvalidatedSource   `protobuf:"bytes,12,rep,name=invalidated,proto3" json:"invalidated,omitempty"`                      // the first 20
+	MoreInvalidated uint32                 `protobuf:"varint,13,opt,name=more_invalidated,json=moreInvalidated,proto3" json:"more_invalidated,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *NewsAnswer) Reset() {
@@ -447,6 +449,81 @@ func (x *NewsAnswer) GetReadAhead() []uint64 {
 	return nil
 }
 
+func (x *NewsAnswer) GetInvalidated() []*InvalidatedSource {
+	if x != nil {
+		return x.Invalidated
+	}
+	return nil
+}
+
+func (x *NewsAnswer) GetMoreInvalidated() uint32 {
+	if x != nil {
+		return x.MoreInvalidated
+	}
+	return 0
+}
+
+// InvalidatedSource is an invalidated record that the caller has relied on, directly or through others.
+type InvalidatedSource struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ref           string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"` // findings/api@3 or msg:17
+	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	UsedIn        string                 `protobuf:"bytes,3,opt,name=used_in,json=usedIn,proto3" json:"used_in,omitempty"` // the ref of one of the caller's records, or the key of an item that it holds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InvalidatedSource) Reset() {
+	*x = InvalidatedSource{}
+	mi := &file_transport_pb_team_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InvalidatedSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InvalidatedSource) ProtoMessage() {}
+
+func (x *InvalidatedSource) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_team_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InvalidatedSource.ProtoReflect.Descriptor instead.
+func (*InvalidatedSource) Descriptor() ([]byte, []int) {
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *InvalidatedSource) GetRef() string {
+	if x != nil {
+		return x.Ref
+	}
+	return ""
+}
+
+func (x *InvalidatedSource) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *InvalidatedSource) GetUsedIn() string {
+	if x != nil {
+		return x.UsedIn
+	}
+	return ""
+}
+
 type SentBack struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -457,7 +534,7 @@ type SentBack struct {
 
 func (x *SentBack) Reset() {
 	*x = SentBack{}
-	mi := &file_transport_pb_team_proto_msgTypes[4]
+	mi := &file_transport_pb_team_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -469,7 +546,7 @@ func (x *SentBack) String() string {
 func (*SentBack) ProtoMessage() {}
 
 func (x *SentBack) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[4]
+	mi := &file_transport_pb_team_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -482,7 +559,7 @@ func (x *SentBack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SentBack.ProtoReflect.Descriptor instead.
 func (*SentBack) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{4}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SentBack) GetKey() string {
@@ -511,7 +588,7 @@ type PlanChange struct {
 
 func (x *PlanChange) Reset() {
 	*x = PlanChange{}
-	mi := &file_transport_pb_team_proto_msgTypes[5]
+	mi := &file_transport_pb_team_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -523,7 +600,7 @@ func (x *PlanChange) String() string {
 func (*PlanChange) ProtoMessage() {}
 
 func (x *PlanChange) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[5]
+	mi := &file_transport_pb_team_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -536,7 +613,7 @@ func (x *PlanChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanChange.ProtoReflect.Descriptor instead.
 func (*PlanChange) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{5}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PlanChange) GetKey() string {
@@ -582,7 +659,7 @@ type LocksQuery struct {
 
 func (x *LocksQuery) Reset() {
 	*x = LocksQuery{}
-	mi := &file_transport_pb_team_proto_msgTypes[6]
+	mi := &file_transport_pb_team_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -594,7 +671,7 @@ func (x *LocksQuery) String() string {
 func (*LocksQuery) ProtoMessage() {}
 
 func (x *LocksQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[6]
+	mi := &file_transport_pb_team_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -607,7 +684,7 @@ func (x *LocksQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocksQuery.ProtoReflect.Descriptor instead.
 func (*LocksQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{6}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LocksQuery) GetPaths() []string {
@@ -663,7 +740,7 @@ type LocksAnswer struct {
 
 func (x *LocksAnswer) Reset() {
 	*x = LocksAnswer{}
-	mi := &file_transport_pb_team_proto_msgTypes[7]
+	mi := &file_transport_pb_team_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -675,7 +752,7 @@ func (x *LocksAnswer) String() string {
 func (*LocksAnswer) ProtoMessage() {}
 
 func (x *LocksAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[7]
+	mi := &file_transport_pb_team_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -688,7 +765,7 @@ func (x *LocksAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocksAnswer.ProtoReflect.Descriptor instead.
 func (*LocksAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{7}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LocksAnswer) GetLocks() []*pb.PathLock {
@@ -722,7 +799,7 @@ type WhoQuery struct {
 
 func (x *WhoQuery) Reset() {
 	*x = WhoQuery{}
-	mi := &file_transport_pb_team_proto_msgTypes[8]
+	mi := &file_transport_pb_team_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -734,7 +811,7 @@ func (x *WhoQuery) String() string {
 func (*WhoQuery) ProtoMessage() {}
 
 func (x *WhoQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[8]
+	mi := &file_transport_pb_team_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -747,7 +824,7 @@ func (x *WhoQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoQuery.ProtoReflect.Descriptor instead.
 func (*WhoQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{8}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WhoQuery) GetLimit() uint32 {
@@ -767,7 +844,7 @@ type WhoAnswer struct {
 
 func (x *WhoAnswer) Reset() {
 	*x = WhoAnswer{}
-	mi := &file_transport_pb_team_proto_msgTypes[9]
+	mi := &file_transport_pb_team_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +856,7 @@ func (x *WhoAnswer) String() string {
 func (*WhoAnswer) ProtoMessage() {}
 
 func (x *WhoAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[9]
+	mi := &file_transport_pb_team_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +869,7 @@ func (x *WhoAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAnswer.ProtoReflect.Descriptor instead.
 func (*WhoAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{9}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WhoAnswer) GetRows() []*WhoRow {
@@ -831,7 +908,7 @@ type WhoRow struct {
 
 func (x *WhoRow) Reset() {
 	*x = WhoRow{}
-	mi := &file_transport_pb_team_proto_msgTypes[10]
+	mi := &file_transport_pb_team_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -843,7 +920,7 @@ func (x *WhoRow) String() string {
 func (*WhoRow) ProtoMessage() {}
 
 func (x *WhoRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_team_proto_msgTypes[10]
+	mi := &file_transport_pb_team_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -856,7 +933,7 @@ func (x *WhoRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoRow.ProtoReflect.Descriptor instead.
 func (*WhoRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_team_proto_rawDescGZIP(), []int{10}
+	return file_transport_pb_team_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WhoRow) GetName() string {
@@ -998,7 +1075,7 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\aheld_by\x18\a \x01(\tR\x06heldByB\f\n" +
 	"\n" +
 	"_after_revB\x10\n" +
-	"\x0e_after_message\"\x8a\x03\n" +
+	"\x0e_after_message\"\xf8\x03\n" +
 	"\n" +
 	"NewsAnswer\x12\x14\n" +
 	"\x05fresh\x18\x01 \x01(\bR\x05fresh\x12\x16\n" +
@@ -1013,7 +1090,13 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\rafter_message\x18\n" +
 	" \x01(\x04R\fafterMessage\x12\x1d\n" +
 	"\n" +
-	"read_ahead\x18\v \x03(\x04R\treadAhead\",\n" +
+	"read_ahead\x18\v \x03(\x04R\treadAhead\x12A\n" +
+	"\vinvalidated\x18\f \x03(\v2\x1f.raftboard.v1.InvalidatedSourceR\vinvalidated\x12)\n" +
+	"\x10more_invalidated\x18\r \x01(\rR\x0fmoreInvalidated\"N\n" +
+	"\x11InvalidatedSource\x12\x10\n" +
+	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x17\n" +
+	"\aused_in\x18\x03 \x01(\tR\x06usedIn\",\n" +
 	"\bSentBack\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\"j\n" +
@@ -1070,45 +1153,47 @@ func file_transport_pb_team_proto_rawDescGZIP() []byte {
 	return file_transport_pb_team_proto_rawDescData
 }
 
-var file_transport_pb_team_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_transport_pb_team_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_transport_pb_team_proto_goTypes = []any{
-	(*InboxQuery)(nil),    // 0: raftboard.v1.InboxQuery
-	(*InboxAnswer)(nil),   // 1: raftboard.v1.InboxAnswer
-	(*NewsQuery)(nil),     // 2: raftboard.v1.NewsQuery
-	(*NewsAnswer)(nil),    // 3: raftboard.v1.NewsAnswer
-	(*SentBack)(nil),      // 4: raftboard.v1.SentBack
-	(*PlanChange)(nil),    // 5: raftboard.v1.PlanChange
-	(*LocksQuery)(nil),    // 6: raftboard.v1.LocksQuery
-	(*LocksAnswer)(nil),   // 7: raftboard.v1.LocksAnswer
-	(*WhoQuery)(nil),      // 8: raftboard.v1.WhoQuery
-	(*WhoAnswer)(nil),     // 9: raftboard.v1.WhoAnswer
-	(*WhoRow)(nil),        // 10: raftboard.v1.WhoRow
-	(*pb.AttemptRef)(nil), // 11: raftboard.board.v1.AttemptRef
-	(*ProjectRow)(nil),    // 12: raftboard.v1.ProjectRow
-	(*pb.Ended)(nil),      // 13: raftboard.board.v1.Ended
-	(*pb.PathLock)(nil),   // 14: raftboard.board.v1.PathLock
-	(*ProcessRow)(nil),    // 15: raftboard.v1.ProcessRow
-	(*AttemptRow)(nil),    // 16: raftboard.v1.AttemptRow
+	(*InboxQuery)(nil),        // 0: raftboard.v1.InboxQuery
+	(*InboxAnswer)(nil),       // 1: raftboard.v1.InboxAnswer
+	(*NewsQuery)(nil),         // 2: raftboard.v1.NewsQuery
+	(*NewsAnswer)(nil),        // 3: raftboard.v1.NewsAnswer
+	(*InvalidatedSource)(nil), // 4: raftboard.v1.InvalidatedSource
+	(*SentBack)(nil),          // 5: raftboard.v1.SentBack
+	(*PlanChange)(nil),        // 6: raftboard.v1.PlanChange
+	(*LocksQuery)(nil),        // 7: raftboard.v1.LocksQuery
+	(*LocksAnswer)(nil),       // 8: raftboard.v1.LocksAnswer
+	(*WhoQuery)(nil),          // 9: raftboard.v1.WhoQuery
+	(*WhoAnswer)(nil),         // 10: raftboard.v1.WhoAnswer
+	(*WhoRow)(nil),            // 11: raftboard.v1.WhoRow
+	(*pb.AttemptRef)(nil),     // 12: raftboard.board.v1.AttemptRef
+	(*ProjectRow)(nil),        // 13: raftboard.v1.ProjectRow
+	(*pb.Ended)(nil),          // 14: raftboard.board.v1.Ended
+	(*pb.PathLock)(nil),       // 15: raftboard.board.v1.PathLock
+	(*ProcessRow)(nil),        // 16: raftboard.v1.ProcessRow
+	(*AttemptRow)(nil),        // 17: raftboard.v1.AttemptRow
 }
 var file_transport_pb_team_proto_depIdxs = []int32{
-	11, // 0: raftboard.v1.InboxQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	12, // 1: raftboard.v1.InboxAnswer.rows:type_name -> raftboard.v1.ProjectRow
-	11, // 2: raftboard.v1.InboxAnswer.job:type_name -> raftboard.board.v1.AttemptRef
-	11, // 3: raftboard.v1.InboxAnswer.held:type_name -> raftboard.board.v1.AttemptRef
-	11, // 4: raftboard.v1.NewsQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	13, // 5: raftboard.v1.NewsAnswer.lost:type_name -> raftboard.board.v1.Ended
-	4,  // 6: raftboard.v1.NewsAnswer.sent_back:type_name -> raftboard.v1.SentBack
-	5,  // 7: raftboard.v1.NewsAnswer.plan:type_name -> raftboard.v1.PlanChange
-	14, // 8: raftboard.v1.LocksAnswer.locks:type_name -> raftboard.board.v1.PathLock
-	14, // 9: raftboard.v1.LocksAnswer.waiting:type_name -> raftboard.board.v1.PathLock
-	10, // 10: raftboard.v1.WhoAnswer.rows:type_name -> raftboard.v1.WhoRow
-	15, // 11: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
-	16, // 12: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	12, // 0: raftboard.v1.InboxQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	13, // 1: raftboard.v1.InboxAnswer.rows:type_name -> raftboard.v1.ProjectRow
+	12, // 2: raftboard.v1.InboxAnswer.job:type_name -> raftboard.board.v1.AttemptRef
+	12, // 3: raftboard.v1.InboxAnswer.held:type_name -> raftboard.board.v1.AttemptRef
+	12, // 4: raftboard.v1.NewsQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	14, // 5: raftboard.v1.NewsAnswer.lost:type_name -> raftboard.board.v1.Ended
+	5,  // 6: raftboard.v1.NewsAnswer.sent_back:type_name -> raftboard.v1.SentBack
+	6,  // 7: raftboard.v1.NewsAnswer.plan:type_name -> raftboard.v1.PlanChange
+	4,  // 8: raftboard.v1.NewsAnswer.invalidated:type_name -> raftboard.v1.InvalidatedSource
+	15, // 9: raftboard.v1.LocksAnswer.locks:type_name -> raftboard.board.v1.PathLock
+	15, // 10: raftboard.v1.LocksAnswer.waiting:type_name -> raftboard.board.v1.PathLock
+	11, // 11: raftboard.v1.WhoAnswer.rows:type_name -> raftboard.v1.WhoRow
+	16, // 12: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
+	17, // 13: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_team_proto_init() }
@@ -1126,7 +1211,7 @@ func file_transport_pb_team_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_team_proto_rawDesc), len(file_transport_pb_team_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

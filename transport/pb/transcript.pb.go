@@ -584,6 +584,7 @@ type ThreadRow struct {
 	Latest        uint64                 `protobuf:"varint,5,opt,name=latest,proto3" json:"latest,omitempty"`
 	LatestAuthor  string                 `protobuf:"bytes,6,opt,name=latest_author,json=latestAuthor,proto3" json:"latest_author,omitempty"`
 	LatestWallMs  int64                  `protobuf:"varint,7,opt,name=latest_wall_ms,json=latestWallMs,proto3" json:"latest_wall_ms,omitempty"`
+	Mark          *pb.Mark               `protobuf:"bytes,8,opt,name=mark,proto3" json:"mark,omitempty"` // of its first message
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -665,6 +666,13 @@ func (x *ThreadRow) GetLatestWallMs() int64 {
 		return x.LatestWallMs
 	}
 	return 0
+}
+
+func (x *ThreadRow) GetMark() *pb.Mark {
+	if x != nil {
+		return x.Mark
+	}
+	return nil
 }
 
 type ThreadsAnswer struct {
@@ -2460,7 +2468,7 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\rH\x00R\x05limit\x88\x01\x01\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06beforeB\b\n" +
-	"\x06_limit\"\xce\x01\n" +
+	"\x06_limit\"\xfc\x01\n" +
 	"\tThreadRow\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x18\n" +
@@ -2468,7 +2476,8 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\areplies\x18\x04 \x01(\x04R\areplies\x12\x16\n" +
 	"\x06latest\x18\x05 \x01(\x04R\x06latest\x12#\n" +
 	"\rlatest_author\x18\x06 \x01(\tR\flatestAuthor\x12$\n" +
-	"\x0elatest_wall_ms\x18\a \x01(\x03R\flatestWallMs\"V\n" +
+	"\x0elatest_wall_ms\x18\a \x01(\x03R\flatestWallMs\x12,\n" +
+	"\x04mark\x18\b \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"V\n" +
 	"\rThreadsAnswer\x121\n" +
 	"\athreads\x18\x01 \x03(\v2\x17.raftboard.v1.ThreadRowR\athreads\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\"\x95\x01\n" +
@@ -2728,33 +2737,34 @@ var file_transport_pb_transcript_proto_depIdxs = []int32{
 	37, // 3: raftboard.v1.ProjectRow.digest:type_name -> raftboard.board.v1.Digest
 	5,  // 4: raftboard.v1.ProjectAnswer.rows:type_name -> raftboard.v1.ProjectRow
 	0,  // 5: raftboard.v1.ProjectAnswer.truncation:type_name -> raftboard.v1.Truncation
-	8,  // 6: raftboard.v1.ThreadsAnswer.threads:type_name -> raftboard.v1.ThreadRow
-	5,  // 7: raftboard.v1.DeltaAnswer.rows:type_name -> raftboard.v1.ProjectRow
-	1,  // 8: raftboard.v1.DeltaAnswer.reinitialize:type_name -> raftboard.v1.Reinitialize
-	38, // 9: raftboard.v1.WatermarksAnswer.watermarks:type_name -> raftboard.board.v1.Watermark
-	2,  // 10: raftboard.v1.CitationAnswer.meaning:type_name -> raftboard.v1.Meaning
-	5,  // 11: raftboard.v1.CitationAnswer.row:type_name -> raftboard.v1.ProjectRow
-	39, // 12: raftboard.v1.CitationAnswer.kind:type_name -> raftboard.board.v1.MessageKind
-	40, // 13: raftboard.v1.ArchiveQuery.after:type_name -> raftboard.board.v1.ArchiveMessages
-	5,  // 14: raftboard.v1.ArchiveAnswer.rows:type_name -> raftboard.v1.ProjectRow
-	40, // 15: raftboard.v1.ArchiveAnswer.step:type_name -> raftboard.board.v1.ArchiveMessages
-	20, // 16: raftboard.v1.StandingsQuery.quorum:type_name -> raftboard.v1.Quorum
-	22, // 17: raftboard.v1.StandingsAnswer.standings:type_name -> raftboard.v1.Standing
-	3,  // 18: raftboard.v1.StandingsAnswer.consensus:type_name -> raftboard.v1.Consensus
-	24, // 19: raftboard.v1.DirectoryQuery.expertise:type_name -> raftboard.v1.Expertise
-	25, // 20: raftboard.v1.DirectoryQuery.declared:type_name -> raftboard.v1.Declared
-	27, // 21: raftboard.v1.DirectoryAnswer.rows:type_name -> raftboard.v1.Knowledge
-	31, // 22: raftboard.v1.BidsQuery.members:type_name -> raftboard.v1.Member
-	25, // 23: raftboard.v1.BidsQuery.declared:type_name -> raftboard.v1.Declared
-	20, // 24: raftboard.v1.BidsQuery.quorum:type_name -> raftboard.v1.Quorum
-	24, // 25: raftboard.v1.BidsQuery.expertise:type_name -> raftboard.v1.Expertise
-	30, // 26: raftboard.v1.BidsQuery.episode:type_name -> raftboard.v1.Episode
-	32, // 27: raftboard.v1.BidsAnswer.bids:type_name -> raftboard.v1.Bid
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	36, // 6: raftboard.v1.ThreadRow.mark:type_name -> raftboard.board.v1.Mark
+	8,  // 7: raftboard.v1.ThreadsAnswer.threads:type_name -> raftboard.v1.ThreadRow
+	5,  // 8: raftboard.v1.DeltaAnswer.rows:type_name -> raftboard.v1.ProjectRow
+	1,  // 9: raftboard.v1.DeltaAnswer.reinitialize:type_name -> raftboard.v1.Reinitialize
+	38, // 10: raftboard.v1.WatermarksAnswer.watermarks:type_name -> raftboard.board.v1.Watermark
+	2,  // 11: raftboard.v1.CitationAnswer.meaning:type_name -> raftboard.v1.Meaning
+	5,  // 12: raftboard.v1.CitationAnswer.row:type_name -> raftboard.v1.ProjectRow
+	39, // 13: raftboard.v1.CitationAnswer.kind:type_name -> raftboard.board.v1.MessageKind
+	40, // 14: raftboard.v1.ArchiveQuery.after:type_name -> raftboard.board.v1.ArchiveMessages
+	5,  // 15: raftboard.v1.ArchiveAnswer.rows:type_name -> raftboard.v1.ProjectRow
+	40, // 16: raftboard.v1.ArchiveAnswer.step:type_name -> raftboard.board.v1.ArchiveMessages
+	20, // 17: raftboard.v1.StandingsQuery.quorum:type_name -> raftboard.v1.Quorum
+	22, // 18: raftboard.v1.StandingsAnswer.standings:type_name -> raftboard.v1.Standing
+	3,  // 19: raftboard.v1.StandingsAnswer.consensus:type_name -> raftboard.v1.Consensus
+	24, // 20: raftboard.v1.DirectoryQuery.expertise:type_name -> raftboard.v1.Expertise
+	25, // 21: raftboard.v1.DirectoryQuery.declared:type_name -> raftboard.v1.Declared
+	27, // 22: raftboard.v1.DirectoryAnswer.rows:type_name -> raftboard.v1.Knowledge
+	31, // 23: raftboard.v1.BidsQuery.members:type_name -> raftboard.v1.Member
+	25, // 24: raftboard.v1.BidsQuery.declared:type_name -> raftboard.v1.Declared
+	20, // 25: raftboard.v1.BidsQuery.quorum:type_name -> raftboard.v1.Quorum
+	24, // 26: raftboard.v1.BidsQuery.expertise:type_name -> raftboard.v1.Expertise
+	30, // 27: raftboard.v1.BidsQuery.episode:type_name -> raftboard.v1.Episode
+	32, // 28: raftboard.v1.BidsAnswer.bids:type_name -> raftboard.v1.Bid
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_transcript_proto_init() }
