@@ -178,7 +178,7 @@ func guardKey(g *boardpb.Guard) (string, bool) {
 
 func checkKey(key string) *boardpb.Result {
 	if why := state.CheckKey(key); why != "" {
-		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_KEY, Field: "key", Message: fmt.Sprintf("key %+q: %s", clip(key), why),
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_KEY, Field: "key", MalformedKey: strings.ToValidUTF8(clip(key), ""), Message: fmt.Sprintf("key %+q: %s", clip(key), why),
 			Hint: "a key is 1 to 8 segments of A-Z a-z 0-9 . _ - joined by /"}
 	}
 	return nil

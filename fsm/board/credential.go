@@ -129,11 +129,12 @@ func Admit(cluster *boardpb.ClusterRecord, a *boardpb.Actor, want Reach) *boardp
 		return noLonger(a)
 	}
 	if len(c.Boards) > 0 && !slices.Contains(c.Boards, want.Board) {
-		what := "board " + want.Board
 		if want.Board == state.ClusterBoard {
-			what = "the cluster"
+			return outOfScope(c, "the cluster")
 		}
-		return outOfScope(c, what)
+		r := outOfScope(c, "board "+want.Board)
+		r.RefusedBoard = want.Board
+		return r
 	}
 	if len(c.Keys) == 0 {
 		return nil

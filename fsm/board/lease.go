@@ -18,6 +18,7 @@ var (
 		}})
 	releaseOp = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release,
 		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 || state.IsPathLock(o.GetKey()) },
+		usesLevel5: (*boardpb.Release).GetIgnoreClaimLimit,
 		check: func(o *boardpb.Release) *boardpb.Result {
 			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs))
 		},
@@ -317,6 +318,9 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 	}
 	if o.Refund && l.Attempts > 0 {
 		l = refunded(x, l)
+	} else if o.IgnoreClaimLimit {
+		l = x.CloneLease(l)
+		l.MaxAttempts = 0
 	}
 	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "")
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, l, l.Previous[0])

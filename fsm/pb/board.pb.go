@@ -6082,13 +6082,14 @@ func (x *Heartbeat) GetExtendMs() int64 {
 }
 
 type Release struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Refund        bool                   `protobuf:"varint,3,opt,name=refund,proto3" json:"refund,omitempty"`                                   // this grant does not count as an attempt (feature level 2)
-	RetryAfterMs  int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"` // the item is delayed for so long, and the grant does not count either (feature level 3)
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Key              string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation       uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Refund           bool                   `protobuf:"varint,3,opt,name=refund,proto3" json:"refund,omitempty"`                                               // this grant does not count as an attempt (feature level 2)
+	RetryAfterMs     int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`             // the item is delayed for so long, and the grant does not count either (feature level 3)
+	IgnoreClaimLimit bool                   `protobuf:"varint,5,opt,name=ignore_claim_limit,json=ignoreClaimLimit,proto3" json:"ignore_claim_limit,omitempty"` // the attempt counts, but only the namespace's max_attempts can park the item (feature level 5)
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Release) Reset() {
@@ -6147,6 +6148,13 @@ func (x *Release) GetRetryAfterMs() int64 {
 		return x.RetryAfterMs
 	}
 	return 0
+}
+
+func (x *Release) GetIgnoreClaimLimit() bool {
+	if x != nil {
+		return x.IgnoreClaimLimit
+	}
+	return false
 }
 
 type Complete struct {
@@ -13394,6 +13402,8 @@ type Result struct {
 	TMs            int64                  `protobuf:"varint,69,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                                 // board time this answer was made at
 	WallMs         int64                  `protobuf:"varint,70,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	InTheWay       []string               `protobuf:"bytes,71,rep,name=in_the_way,json=inTheWay,proto3" json:"in_the_way,omitempty"`                   // claim of several keys: all that could not be granted
+	MalformedKey   string                 `protobuf:"bytes,72,opt,name=malformed_key,json=malformedKey,proto3" json:"malformed_key,omitempty"`         // bad_key: the beginning of the key that was refused
+	RefusedBoard   string                 `protobuf:"bytes,73,opt,name=refused_board,json=refusedBoard,proto3" json:"refused_board,omitempty"`         // the board that a read did not find, or that the credential does not reach
 	DuplicateOf    string                 `protobuf:"bytes,75,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`            // append: the item that is there already, key@version; nothing was added
 	Merged         bool                   `protobuf:"varint,80,opt,name=merged,proto3" json:"merged,omitempty"`                                        // phase.write: others had written other keys since version_read
 	Theirs         []string               `protobuf:"bytes,81,rep,name=theirs,proto3" json:"theirs,omitempty"`                                         // keys that others changed since version_read; at most 64
@@ -13788,6 +13798,20 @@ func (x *Result) GetInTheWay() []string {
 		return x.InTheWay
 	}
 	return nil
+}
+
+func (x *Result) GetMalformedKey() string {
+	if x != nil {
+		return x.MalformedKey
+	}
+	return ""
+}
+
+func (x *Result) GetRefusedBoard() string {
+	if x != nil {
+		return x.RefusedBoard
+	}
+	return ""
 }
 
 func (x *Result) GetDuplicateOf() string {
@@ -16567,14 +16591,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12 \n" +
 	"\textend_ms\x18\x03 \x01(\x03H\x00R\bextendMs\x88\x01\x01B\f\n" +
 	"\n" +
-	"_extend_ms\"y\n" +
+	"_extend_ms\"\xa7\x01\n" +
 	"\aRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06refund\x18\x03 \x01(\bR\x06refund\x12$\n" +
-	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\"\x90\x02\n" +
+	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12,\n" +
+	"\x12ignore_claim_limit\x18\x05 \x01(\bR\x10ignoreClaimLimit\"\x90\x02\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -17364,7 +17389,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\x8f\x14\n" +
+	" \x01(\x04R\bassigned\"\xd9\x14\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -17423,7 +17448,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04t_ms\x18E \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18F \x01(\x03R\x06wallMs\x12\x1c\n" +
 	"\n" +
-	"in_the_way\x18G \x03(\tR\binTheWay\x12!\n" +
+	"in_the_way\x18G \x03(\tR\binTheWay\x12#\n" +
+	"\rmalformed_key\x18H \x01(\tR\fmalformedKey\x12#\n" +
+	"\rrefused_board\x18I \x01(\tR\frefusedBoard\x12!\n" +
 	"\fduplicate_of\x18K \x01(\tR\vduplicateOf\x12\x16\n" +
 	"\x06merged\x18P \x01(\bR\x06merged\x12\x16\n" +
 	"\x06theirs\x18Q \x03(\tR\x06theirs\x12\x18\n" +

@@ -197,6 +197,7 @@ func (e *encoder) release(o *boardpb.Release) {
 	e.numberField(2, o.Generation)
 	e.flagField(3, o.Refund)
 	e.signedField(4, o.RetryAfterMs)
+	e.flagField(5, o.IgnoreClaimLimit)
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {

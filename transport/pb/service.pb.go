@@ -129,6 +129,80 @@ func (Change) EnumDescriptor() ([]byte, []int) {
 	return file_transport_pb_service_proto_rawDescGZIP(), []int{1}
 }
 
+// NodeCondition is what a node's note says, for programs.
+type NodeCondition int32
+
+const (
+	NodeCondition_NODE_CONDITION_UNSPECIFIED        NodeCondition = 0 // the node is unreachable, or older than 0.5.0
+	NodeCondition_NODE_CONDITION_WELL               NodeCondition = 1
+	NodeCondition_NODE_CONDITION_OUT_OF_SERVICE     NodeCondition = 2 // it starts, stops or has a fault
+	NodeCondition_NODE_CONDITION_AWAITS_LEADER      NodeCondition = 3 // or is a leader that has just been elected
+	NodeCondition_NODE_CONDITION_CATCHING_UP        NodeCondition = 4
+	NodeCondition_NODE_CONDITION_BEHIND_LEADER      NodeCondition = 5 // it catches up, and does not know how far the leader is
+	NodeCondition_NODE_CONDITION_RECEIVING_SNAPSHOT NodeCondition = 6
+	NodeCondition_NODE_CONDITION_REPLAYING          NodeCondition = 7  // it applies its own log after a start
+	NodeCondition_NODE_CONDITION_LOST_WRITES        NodeCondition = 8  // other members have acknowledged writes that it lacks
+	NodeCondition_NODE_CONDITION_SKIPPED_SNAPSHOT   NodeCondition = 9  // it found a damaged snapshot when it started
+	NodeCondition_NODE_CONDITION_SURPLUS_VOTER      NodeCondition = 10 // the cluster has more voters than its --bootstrap-expect
+)
+
+// Enum value maps for NodeCondition.
+var (
+	NodeCondition_name = map[int32]string{
+		0:  "NODE_CONDITION_UNSPECIFIED",
+		1:  "NODE_CONDITION_WELL",
+		2:  "NODE_CONDITION_OUT_OF_SERVICE",
+		3:  "NODE_CONDITION_AWAITS_LEADER",
+		4:  "NODE_CONDITION_CATCHING_UP",
+		5:  "NODE_CONDITION_BEHIND_LEADER",
+		6:  "NODE_CONDITION_RECEIVING_SNAPSHOT",
+		7:  "NODE_CONDITION_REPLAYING",
+		8:  "NODE_CONDITION_LOST_WRITES",
+		9:  "NODE_CONDITION_SKIPPED_SNAPSHOT",
+		10: "NODE_CONDITION_SURPLUS_VOTER",
+	}
+	NodeCondition_value = map[string]int32{
+		"NODE_CONDITION_UNSPECIFIED":        0,
+		"NODE_CONDITION_WELL":               1,
+		"NODE_CONDITION_OUT_OF_SERVICE":     2,
+		"NODE_CONDITION_AWAITS_LEADER":      3,
+		"NODE_CONDITION_CATCHING_UP":        4,
+		"NODE_CONDITION_BEHIND_LEADER":      5,
+		"NODE_CONDITION_RECEIVING_SNAPSHOT": 6,
+		"NODE_CONDITION_REPLAYING":          7,
+		"NODE_CONDITION_LOST_WRITES":        8,
+		"NODE_CONDITION_SKIPPED_SNAPSHOT":   9,
+		"NODE_CONDITION_SURPLUS_VOTER":      10,
+	}
+)
+
+func (x NodeCondition) Enum() *NodeCondition {
+	p := new(NodeCondition)
+	*p = x
+	return p
+}
+
+func (x NodeCondition) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (NodeCondition) Descriptor() protoreflect.EnumDescriptor {
+	return file_transport_pb_service_proto_enumTypes[2].Descriptor()
+}
+
+func (NodeCondition) Type() protoreflect.EnumType {
+	return &file_transport_pb_service_proto_enumTypes[2]
+}
+
+func (x NodeCondition) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use NodeCondition.Descriptor instead.
+func (NodeCondition) EnumDescriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{2}
+}
+
 // Leader is a hint: who led when the answer was made.
 type Leader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10217,23 +10291,25 @@ func (x *StatusRequest) GetLocal() bool {
 }
 
 type StatusResponse struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId       string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	ClusterName     string                 `protobuf:"bytes,2,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Cluster         *pb.ClusterRecord      `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Nodes           []*NodeState           `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	Leader          *Leader                `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
-	NodeId          string                 `protobuf:"bytes,6,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	Health          string                 `protobuf:"bytes,7,opt,name=health,proto3" json:"health,omitempty"` // "healthy", "degraded", "no leader"
-	Warnings        []string               `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	Voters          uint32                 `protobuf:"varint,9,opt,name=voters,proto3" json:"voters,omitempty"`
-	CanLose         uint32                 `protobuf:"varint,10,opt,name=can_lose,json=canLose,proto3" json:"can_lose,omitempty"`
-	Boards          []*BoardRow            `protobuf:"bytes,11,rep,name=boards,proto3" json:"boards,omitempty"`
-	Memory          *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"`                                           // unset below feature level 3
-	RecentElections uint32                 `protobuf:"varint,13,opt,name=recent_elections,json=recentElections,proto3" json:"recent_elections,omitempty"` // in the last hour
-	Notes           []string               `protobuf:"bytes,14,rep,name=notes,proto3" json:"notes,omitempty"`                                             // worth knowing, but unlike warnings they fail no check
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId        string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterName      string                 `protobuf:"bytes,2,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Cluster          *pb.ClusterRecord      `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Nodes            []*NodeState           `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Leader           *Leader                `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
+	NodeId           string                 `protobuf:"bytes,6,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Health           string                 `protobuf:"bytes,7,opt,name=health,proto3" json:"health,omitempty"` // "healthy", "degraded", "no leader"
+	Warnings         []string               `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Voters           uint32                 `protobuf:"varint,9,opt,name=voters,proto3" json:"voters,omitempty"`
+	CanLose          uint32                 `protobuf:"varint,10,opt,name=can_lose,json=canLose,proto3" json:"can_lose,omitempty"`
+	NoMajority       bool                   `protobuf:"varint,20,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"`                   // the node that answers reaches no majority of the voters
+	UnappliedEntries uint64                 `protobuf:"varint,21,opt,name=unapplied_entries,json=unappliedEntries,proto3" json:"unapplied_entries,omitempty"` // that it had applied before its start and has yet to replay; until then, boards and memory are unset
+	Boards           []*BoardRow            `protobuf:"bytes,11,rep,name=boards,proto3" json:"boards,omitempty"`
+	Memory           *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"`                                           // unset below feature level 3
+	RecentElections  uint32                 `protobuf:"varint,13,opt,name=recent_elections,json=recentElections,proto3" json:"recent_elections,omitempty"` // in the last hour
+	Notes            []string               `protobuf:"bytes,14,rep,name=notes,proto3" json:"notes,omitempty"`                                             // worth knowing, but unlike warnings they fail no check
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -10332,6 +10408,20 @@ func (x *StatusResponse) GetVoters() uint32 {
 func (x *StatusResponse) GetCanLose() uint32 {
 	if x != nil {
 		return x.CanLose
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetNoMajority() bool {
+	if x != nil {
+		return x.NoMajority
+	}
+	return false
+}
+
+func (x *StatusResponse) GetUnappliedEntries() uint64 {
+	if x != nil {
+		return x.UnappliedEntries
 	}
 	return 0
 }
@@ -10485,10 +10575,12 @@ type NodeState struct {
 	Watchers           uint64                 `protobuf:"varint,24,opt,name=watchers,proto3" json:"watchers,omitempty"`
 	Sessions           uint64                 `protobuf:"varint,25,opt,name=sessions,proto3" json:"sessions,omitempty"`
 	AdmissionRefused   uint64                 `protobuf:"varint,26,opt,name=admission_refused,json=admissionRefused,proto3" json:"admission_refused,omitempty"`
-	OldestLogMs        int64                  `protobuf:"varint,27,opt,name=oldest_log_ms,json=oldestLogMs,proto3" json:"oldest_log_ms,omitempty"`                   // age of the oldest log entry; -1: not known
-	LastRestoreMs      int64                  `protobuf:"varint,28,opt,name=last_restore_ms,json=lastRestoreMs,proto3" json:"last_restore_ms,omitempty"`             // how long the newest restore of a snapshot took; -1: none
-	SlowestStoreMs     int64                  `protobuf:"varint,29,opt,name=slowest_store_ms,json=slowestStoreMs,proto3" json:"slowest_store_ms,omitempty"`          // the longest call of the log store since the start
-	SnapshotsSent      uint64                 `protobuf:"varint,30,opt,name=snapshots_sent,json=snapshotsSent,proto3" json:"snapshots_sent,omitempty"`               // begun, since the start; rises on while a follower does not catch up
+	OldestLogMs        int64                  `protobuf:"varint,27,opt,name=oldest_log_ms,json=oldestLogMs,proto3" json:"oldest_log_ms,omitempty"`          // age of the oldest log entry; -1: not known
+	LastRestoreMs      int64                  `protobuf:"varint,28,opt,name=last_restore_ms,json=lastRestoreMs,proto3" json:"last_restore_ms,omitempty"`    // how long the newest restore of a snapshot took; -1: none
+	SlowestStoreMs     int64                  `protobuf:"varint,29,opt,name=slowest_store_ms,json=slowestStoreMs,proto3" json:"slowest_store_ms,omitempty"` // the longest call of the log store since the start
+	SnapshotsSent      uint64                 `protobuf:"varint,30,opt,name=snapshots_sent,json=snapshotsSent,proto3" json:"snapshots_sent,omitempty"`      // begun, since the start; rises on while a follower does not catch up
+	Condition          NodeCondition          `protobuf:"varint,42,opt,name=condition,proto3,enum=raftboard.v1.NodeCondition" json:"condition,omitempty"`
+	ToldToStop         bool                   `protobuf:"varint,43,opt,name=told_to_stop,json=toldToStop,proto3" json:"told_to_stop,omitempty"`                      // it stops as soon as the cluster can spare it
 	WallMs             int64                  `protobuf:"varint,40,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                                    // its wall clock when it answered; 0: not known
 	ClockAheadMs       int64                  `protobuf:"varint,41,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`                // how far that is provably ahead of the node that gathered the status; below 0: behind
 	MemoryBytes        uint64                 `protobuf:"varint,31,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`                     // what its process may use; 0: not known
@@ -10738,6 +10830,20 @@ func (x *NodeState) GetSnapshotsSent() uint64 {
 		return x.SnapshotsSent
 	}
 	return 0
+}
+
+func (x *NodeState) GetCondition() NodeCondition {
+	if x != nil {
+		return x.Condition
+	}
+	return NodeCondition_NODE_CONDITION_UNSPECIFIED
+}
+
+func (x *NodeState) GetToldToStop() bool {
+	if x != nil {
+		return x.ToldToStop
+	}
+	return false
 }
 
 func (x *NodeState) GetWallMs() int64 {
@@ -13759,7 +13865,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tExportEnd\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05local\x18\x01 \x01(\bR\x05local\"\x91\x04\n" +
+	"\x05local\x18\x01 \x01(\bR\x05local\"\xdf\x04\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -13772,7 +13878,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\bwarnings\x18\b \x03(\tR\bwarnings\x12\x16\n" +
 	"\x06voters\x18\t \x01(\rR\x06voters\x12\x19\n" +
 	"\bcan_lose\x18\n" +
-	" \x01(\rR\acanLose\x12.\n" +
+	" \x01(\rR\acanLose\x12\x1f\n" +
+	"\vno_majority\x18\x14 \x01(\bR\n" +
+	"noMajority\x12+\n" +
+	"\x11unapplied_entries\x18\x15 \x01(\x04R\x10unappliedEntries\x12.\n" +
 	"\x06boards\x18\v \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x122\n" +
 	"\x06memory\x18\f \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\x12)\n" +
 	"\x10recent_elections\x18\r \x01(\rR\x0frecentElections\x12\x14\n" +
@@ -13786,7 +13895,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
-	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xd9\t\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xb6\n" +
+	"\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13819,7 +13929,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\roldest_log_ms\x18\x1b \x01(\x03R\voldestLogMs\x12&\n" +
 	"\x0flast_restore_ms\x18\x1c \x01(\x03R\rlastRestoreMs\x12(\n" +
 	"\x10slowest_store_ms\x18\x1d \x01(\x03R\x0eslowestStoreMs\x12%\n" +
-	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\x12\x17\n" +
+	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\x129\n" +
+	"\tcondition\x18* \x01(\x0e2\x1b.raftboard.v1.NodeConditionR\tcondition\x12 \n" +
+	"\ftold_to_stop\x18+ \x01(\bR\n" +
+	"toldToStop\x12\x17\n" +
 	"\awall_ms\x18( \x01(\x03R\x06wallMs\x12$\n" +
 	"\x0eclock_ahead_ms\x18) \x01(\x03R\fclockAheadMs\x12!\n" +
 	"\fmemory_bytes\x18\x1f \x01(\x04R\vmemoryBytes\x123\n" +
@@ -13993,7 +14106,20 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x12CHANGE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vCHANGE_CAME\x10\x01\x12\x0f\n" +
 	"\vCHANGE_WENT\x10\x02\x12\x12\n" +
-	"\x0eCHANGE_CHANGED\x10\x032\xab\x03\n" +
+	"\x0eCHANGE_CHANGED\x10\x03*\xfb\x02\n" +
+	"\rNodeCondition\x12\x1e\n" +
+	"\x1aNODE_CONDITION_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13NODE_CONDITION_WELL\x10\x01\x12!\n" +
+	"\x1dNODE_CONDITION_OUT_OF_SERVICE\x10\x02\x12 \n" +
+	"\x1cNODE_CONDITION_AWAITS_LEADER\x10\x03\x12\x1e\n" +
+	"\x1aNODE_CONDITION_CATCHING_UP\x10\x04\x12 \n" +
+	"\x1cNODE_CONDITION_BEHIND_LEADER\x10\x05\x12%\n" +
+	"!NODE_CONDITION_RECEIVING_SNAPSHOT\x10\x06\x12\x1c\n" +
+	"\x18NODE_CONDITION_REPLAYING\x10\a\x12\x1e\n" +
+	"\x1aNODE_CONDITION_LOST_WRITES\x10\b\x12#\n" +
+	"\x1fNODE_CONDITION_SKIPPED_SNAPSHOT\x10\t\x12 \n" +
+	"\x1cNODE_CONDITION_SURPLUS_VOTER\x10\n" +
+	"2\xab\x03\n" +
 	"\x05Board\x12J\n" +
 	"\aSession\x12\x1c.raftboard.v1.SessionRequest\x1a\x1d.raftboard.v1.SessionResponse(\x010\x01\x12@\n" +
 	"\x05Apply\x12\x1a.raftboard.v1.ApplyRequest\x1a\x1b.raftboard.v1.ApplyResponse\x12=\n" +
@@ -14035,567 +14161,569 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 	return file_transport_pb_service_proto_rawDescData
 }
 
-var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
-	(*Leader)(nil),               // 2: raftboard.v1.Leader
-	(*ApplyRequest)(nil),         // 3: raftboard.v1.ApplyRequest
-	(*ApplyResponse)(nil),        // 4: raftboard.v1.ApplyResponse
-	(*ReadRequest)(nil),          // 5: raftboard.v1.ReadRequest
-	(*GetQuery)(nil),             // 6: raftboard.v1.GetQuery
-	(*HistoryQuery)(nil),         // 7: raftboard.v1.HistoryQuery
-	(*ListQuery)(nil),            // 8: raftboard.v1.ListQuery
-	(*DumpQuery)(nil),            // 9: raftboard.v1.DumpQuery
-	(*LeasesQuery)(nil),          // 10: raftboard.v1.LeasesQuery
-	(*EventsQuery)(nil),          // 11: raftboard.v1.EventsQuery
-	(*QueueQuery)(nil),           // 12: raftboard.v1.QueueQuery
-	(*RulesQuery)(nil),           // 13: raftboard.v1.RulesQuery
-	(*RulesAnswer)(nil),          // 14: raftboard.v1.RulesAnswer
-	(*RuleRow)(nil),              // 15: raftboard.v1.RuleRow
-	(*EndingsQuery)(nil),         // 16: raftboard.v1.EndingsQuery
-	(*EndingsAnswer)(nil),        // 17: raftboard.v1.EndingsAnswer
-	(*ResultsQuery)(nil),         // 18: raftboard.v1.ResultsQuery
-	(*SearchQuery)(nil),          // 19: raftboard.v1.SearchQuery
-	(*FailuresQuery)(nil),        // 20: raftboard.v1.FailuresQuery
-	(*GraphQuery)(nil),           // 21: raftboard.v1.GraphQuery
-	(*WorkersQuery)(nil),         // 22: raftboard.v1.WorkersQuery
-	(*ActivityQuery)(nil),        // 23: raftboard.v1.ActivityQuery
-	(*ForecastQuery)(nil),        // 24: raftboard.v1.ForecastQuery
-	(*SearchAnswer)(nil),         // 25: raftboard.v1.SearchAnswer
-	(*SearchRow)(nil),            // 26: raftboard.v1.SearchRow
-	(*Preview)(nil),              // 27: raftboard.v1.Preview
-	(*FailuresAnswer)(nil),       // 28: raftboard.v1.FailuresAnswer
-	(*FailureGroup)(nil),         // 29: raftboard.v1.FailureGroup
-	(*GraphAnswer)(nil),          // 30: raftboard.v1.GraphAnswer
-	(*GraphNode)(nil),            // 31: raftboard.v1.GraphNode
-	(*GraphEdge)(nil),            // 32: raftboard.v1.GraphEdge
-	(*WorkersAnswer)(nil),        // 33: raftboard.v1.WorkersAnswer
-	(*WorkerRow)(nil),            // 34: raftboard.v1.WorkerRow
-	(*ActivityAnswer)(nil),       // 35: raftboard.v1.ActivityAnswer
-	(*ActivityPoint)(nil),        // 36: raftboard.v1.ActivityPoint
-	(*ForecastAnswer)(nil),       // 37: raftboard.v1.ForecastAnswer
-	(*Forecast)(nil),             // 38: raftboard.v1.Forecast
-	(*DesksQuery)(nil),           // 39: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),          // 40: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),        // 41: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),           // 42: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),          // 43: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),            // 44: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),           // 45: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),         // 46: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),            // 47: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),             // 48: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),         // 49: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),            // 50: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),           // 51: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),       // 52: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),          // 53: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),          // 54: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),      // 55: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),     // 56: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),           // 57: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),         // 58: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),            // 59: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),        // 60: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),             // 61: raftboard.v1.ListItem
-	(*ListAnswer)(nil),           // 62: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),           // 63: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),         // 64: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),             // 65: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),          // 66: raftboard.v1.QueueAnswer
-	(*ResultsAnswer)(nil),        // 67: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 68: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 69: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 70: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 71: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 72: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 73: raftboard.v1.Room
-	(*RoomUse)(nil),              // 74: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 75: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 76: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 77: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 78: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 79: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 80: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 81: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 82: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 83: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 84: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 85: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 86: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 87: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 88: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 89: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 90: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 91: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 92: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 93: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 94: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 95: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 96: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 97: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 98: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 99: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 100: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 101: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 102: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 103: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 104: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 105: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 106: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 107: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 108: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 109: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 110: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 111: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 112: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 113: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 114: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),            // 115: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 116: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 117: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 118: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 119: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 120: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 121: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 122: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 123: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 124: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 125: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 126: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 127: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 128: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 129: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 130: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 131: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 132: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 133: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 134: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 135: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 136: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 137: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 138: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 139: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 140: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 141: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 142: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 143: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 144: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 145: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 146: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 147: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 148: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 149: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 150: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 151: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 152: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 153: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 154: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 155: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 156: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 157: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 158: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 159: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 160: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 161: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 162: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 163: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 164: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 165: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 166: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 167: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 168: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 169: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 170: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 171: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 172: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 173: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 174: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 175: raftboard.v1.AttachmentsQuery
-	(pb.LeaseState)(0),           // 176: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 177: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 178: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 179: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 180: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 181: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 182: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),           // 183: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 184: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 185: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 186: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 187: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 188: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 189: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 190: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 191: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 192: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 193: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 194: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 195: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 196: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 197: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 198: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 199: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 200: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 201: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 202: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 203: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 204: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 205: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 206: raftboard.v1.AttachmentsAnswer
-	(*pb.Entry)(nil),             // 207: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 208: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 209: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 210: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 211: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 212: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 213: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 214: raftboard.board.v1.Attachment
-	(*pb.Event)(nil),             // 215: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 216: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 217: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 218: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 219: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 220: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 221: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 222: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 223: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 224: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 225: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 226: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 227: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 228: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 229: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 230: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 231: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 232: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 233: raftboard.board.v1.Actor
+	(NodeCondition)(0),           // 2: raftboard.v1.NodeCondition
+	(*Leader)(nil),               // 3: raftboard.v1.Leader
+	(*ApplyRequest)(nil),         // 4: raftboard.v1.ApplyRequest
+	(*ApplyResponse)(nil),        // 5: raftboard.v1.ApplyResponse
+	(*ReadRequest)(nil),          // 6: raftboard.v1.ReadRequest
+	(*GetQuery)(nil),             // 7: raftboard.v1.GetQuery
+	(*HistoryQuery)(nil),         // 8: raftboard.v1.HistoryQuery
+	(*ListQuery)(nil),            // 9: raftboard.v1.ListQuery
+	(*DumpQuery)(nil),            // 10: raftboard.v1.DumpQuery
+	(*LeasesQuery)(nil),          // 11: raftboard.v1.LeasesQuery
+	(*EventsQuery)(nil),          // 12: raftboard.v1.EventsQuery
+	(*QueueQuery)(nil),           // 13: raftboard.v1.QueueQuery
+	(*RulesQuery)(nil),           // 14: raftboard.v1.RulesQuery
+	(*RulesAnswer)(nil),          // 15: raftboard.v1.RulesAnswer
+	(*RuleRow)(nil),              // 16: raftboard.v1.RuleRow
+	(*EndingsQuery)(nil),         // 17: raftboard.v1.EndingsQuery
+	(*EndingsAnswer)(nil),        // 18: raftboard.v1.EndingsAnswer
+	(*ResultsQuery)(nil),         // 19: raftboard.v1.ResultsQuery
+	(*SearchQuery)(nil),          // 20: raftboard.v1.SearchQuery
+	(*FailuresQuery)(nil),        // 21: raftboard.v1.FailuresQuery
+	(*GraphQuery)(nil),           // 22: raftboard.v1.GraphQuery
+	(*WorkersQuery)(nil),         // 23: raftboard.v1.WorkersQuery
+	(*ActivityQuery)(nil),        // 24: raftboard.v1.ActivityQuery
+	(*ForecastQuery)(nil),        // 25: raftboard.v1.ForecastQuery
+	(*SearchAnswer)(nil),         // 26: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),            // 27: raftboard.v1.SearchRow
+	(*Preview)(nil),              // 28: raftboard.v1.Preview
+	(*FailuresAnswer)(nil),       // 29: raftboard.v1.FailuresAnswer
+	(*FailureGroup)(nil),         // 30: raftboard.v1.FailureGroup
+	(*GraphAnswer)(nil),          // 31: raftboard.v1.GraphAnswer
+	(*GraphNode)(nil),            // 32: raftboard.v1.GraphNode
+	(*GraphEdge)(nil),            // 33: raftboard.v1.GraphEdge
+	(*WorkersAnswer)(nil),        // 34: raftboard.v1.WorkersAnswer
+	(*WorkerRow)(nil),            // 35: raftboard.v1.WorkerRow
+	(*ActivityAnswer)(nil),       // 36: raftboard.v1.ActivityAnswer
+	(*ActivityPoint)(nil),        // 37: raftboard.v1.ActivityPoint
+	(*ForecastAnswer)(nil),       // 38: raftboard.v1.ForecastAnswer
+	(*Forecast)(nil),             // 39: raftboard.v1.Forecast
+	(*DesksQuery)(nil),           // 40: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),          // 41: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),        // 42: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),           // 43: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),          // 44: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),            // 45: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),           // 46: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),         // 47: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),            // 48: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),             // 49: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),         // 50: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),            // 51: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),           // 52: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),       // 53: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),          // 54: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),          // 55: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),      // 56: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),     // 57: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),           // 58: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),         // 59: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),            // 60: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),        // 61: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),             // 62: raftboard.v1.ListItem
+	(*ListAnswer)(nil),           // 63: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),           // 64: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),         // 65: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),             // 66: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),          // 67: raftboard.v1.QueueAnswer
+	(*ResultsAnswer)(nil),        // 68: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 69: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 70: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 71: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 72: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 73: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 74: raftboard.v1.Room
+	(*RoomUse)(nil),              // 75: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 76: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 77: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 78: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 79: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 80: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 81: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 82: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 83: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 84: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 85: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 86: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 87: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 88: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 89: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 90: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 91: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 92: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 93: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 94: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 95: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 96: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 97: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 98: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 99: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 100: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 101: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 102: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 103: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 104: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 105: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 106: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 107: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 108: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 109: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 110: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 111: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 112: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 113: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 114: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 115: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),            // 116: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 117: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 118: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 119: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 120: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 121: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 122: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 123: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 124: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 125: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 126: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 127: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 128: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 129: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 130: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 131: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 132: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 133: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 134: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 135: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 136: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 137: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 138: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 139: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 140: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 141: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 142: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 143: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 144: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 145: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 146: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 147: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 148: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 149: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 150: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 151: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 152: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 153: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 154: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 155: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 156: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 157: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 158: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 159: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 160: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 161: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 162: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 163: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 164: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 165: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 166: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 167: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 168: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 169: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 170: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 171: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 172: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 173: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 174: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 175: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 176: raftboard.v1.AttachmentsQuery
+	(pb.LeaseState)(0),           // 177: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 178: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 179: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 180: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 181: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 182: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 183: raftboard.board.v1.ItemStatus
+	(*ProcessRow)(nil),           // 184: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 185: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 186: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 187: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 188: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 189: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 190: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 191: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 192: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 193: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 194: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 195: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 196: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 197: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 198: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 199: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 200: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 201: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 202: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 203: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 204: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 205: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 206: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 207: raftboard.v1.AttachmentsAnswer
+	(*pb.Entry)(nil),             // 208: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 209: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 210: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 211: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 212: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 213: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 214: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 215: raftboard.board.v1.Attachment
+	(*pb.Event)(nil),             // 216: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 217: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 218: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 219: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 220: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 221: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 222: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 223: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 224: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 225: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 226: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 227: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 228: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 229: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 230: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 231: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 232: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 233: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 234: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	153, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	154, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
+	154, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	155, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
-	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
-	7,   // 5: raftboard.v1.ReadRequest.history:type_name -> raftboard.v1.HistoryQuery
-	8,   // 6: raftboard.v1.ReadRequest.list:type_name -> raftboard.v1.ListQuery
-	9,   // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
-	10,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
-	11,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	41,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	42,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	43,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	50,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	44,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	45,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	46,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	49,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	48,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	47,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
-	12,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
-	18,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
-	19,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	51,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	54,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	52,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	53,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	57,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	55,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	155, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	156, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	157, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	158, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	159, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	160, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	161, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	162, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	163, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	164, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	39,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	165, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	13,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
-	16,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
-	20,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
-	21,  // 44: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
-	22,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
-	23,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
-	24,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	166, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	167, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	168, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	169, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	170, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	171, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	172, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	173, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	174, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	175, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	176, // 58: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	177, // 59: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	15,  // 60: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	178, // 61: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	179, // 62: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	180, // 63: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	26,  // 64: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	65,  // 65: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	27,  // 66: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	27,  // 67: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	27,  // 68: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	27,  // 69: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	181, // 70: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	29,  // 71: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	31,  // 72: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	32,  // 73: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	182, // 74: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	179, // 75: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	34,  // 76: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	27,  // 77: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	183, // 78: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	36,  // 79: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	38,  // 80: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	184, // 81: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	185, // 82: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	154, // 83: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 84: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	180, // 85: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	59,  // 86: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	60,  // 87: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	62,  // 88: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	63,  // 89: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	64,  // 90: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	70,  // 91: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	71,  // 92: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	72,  // 93: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	78,  // 94: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	93,  // 95: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	80,  // 96: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	82,  // 97: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	81,  // 98: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	89,  // 99: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	90,  // 100: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	77,  // 101: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	66,  // 102: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	67,  // 103: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	25,  // 104: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	84,  // 105: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	87,  // 106: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	85,  // 107: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	86,  // 108: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	88,  // 109: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	56,  // 110: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	186, // 111: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	187, // 112: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	188, // 113: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	189, // 114: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	190, // 115: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	191, // 116: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	192, // 117: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	193, // 118: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	194, // 119: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	195, // 120: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	40,  // 121: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	196, // 122: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 123: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 124: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	28,  // 125: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	30,  // 126: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	33,  // 127: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	35,  // 128: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	37,  // 129: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	197, // 130: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	198, // 131: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	199, // 132: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	200, // 133: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	201, // 134: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	202, // 135: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	203, // 136: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	204, // 137: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	205, // 138: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	206, // 139: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	207, // 140: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	208, // 141: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	209, // 142: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	181, // 143: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	210, // 144: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	207, // 145: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	181, // 146: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	61,  // 147: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	207, // 148: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	208, // 149: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	181, // 150: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	65,  // 151: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	208, // 152: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	182, // 153: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	211, // 154: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	212, // 155: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	179, // 156: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	208, // 157: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 158: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	213, // 159: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 160: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	68,  // 161: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	181, // 162: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	181, // 163: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	182, // 164: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	212, // 165: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	214, // 166: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	214, // 167: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	215, // 168: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	216, // 169: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	179, // 170: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	217, // 171: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	73,  // 172: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	218, // 173: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	179, // 174: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	215, // 175: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	219, // 176: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	75,  // 177: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	74,  // 178: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	220, // 179: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	209, // 180: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	221, // 181: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
+	8,   // 5: raftboard.v1.ReadRequest.history:type_name -> raftboard.v1.HistoryQuery
+	9,   // 6: raftboard.v1.ReadRequest.list:type_name -> raftboard.v1.ListQuery
+	10,  // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
+	11,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
+	12,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
+	42,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	43,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	44,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	51,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	45,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	46,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	47,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	50,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	49,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	48,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	13,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
+	19,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
+	20,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
+	52,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	55,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	53,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	54,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	58,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	56,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	156, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	157, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	158, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	159, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	160, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	161, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	162, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	163, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	164, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	165, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	40,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	166, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	14,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
+	17,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
+	21,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
+	22,  // 44: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
+	23,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
+	24,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
+	25,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
+	167, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	168, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	169, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	170, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	171, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	172, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	173, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	174, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	175, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	176, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	177, // 58: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	178, // 59: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	16,  // 60: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	179, // 61: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	180, // 62: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	181, // 63: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	27,  // 64: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	66,  // 65: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	28,  // 66: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	28,  // 67: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	28,  // 68: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	28,  // 69: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	182, // 70: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	30,  // 71: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	32,  // 72: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	33,  // 73: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	183, // 74: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	180, // 75: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	35,  // 76: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	28,  // 77: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	184, // 78: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	37,  // 79: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	39,  // 80: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	185, // 81: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	186, // 82: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	155, // 83: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 84: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	181, // 85: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	60,  // 86: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	61,  // 87: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	63,  // 88: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	64,  // 89: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	65,  // 90: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	71,  // 91: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	72,  // 92: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	73,  // 93: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	79,  // 94: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	94,  // 95: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	81,  // 96: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	83,  // 97: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	82,  // 98: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	90,  // 99: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	91,  // 100: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	78,  // 101: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	67,  // 102: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	68,  // 103: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	26,  // 104: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	85,  // 105: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	88,  // 106: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	86,  // 107: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	87,  // 108: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	89,  // 109: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	57,  // 110: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	187, // 111: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	188, // 112: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	189, // 113: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	190, // 114: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	191, // 115: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	192, // 116: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	193, // 117: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	194, // 118: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	195, // 119: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	196, // 120: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	41,  // 121: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	197, // 122: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	15,  // 123: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	18,  // 124: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	29,  // 125: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	31,  // 126: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	34,  // 127: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	36,  // 128: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	38,  // 129: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	198, // 130: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	199, // 131: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	200, // 132: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	201, // 133: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	202, // 134: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	203, // 135: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	204, // 136: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	205, // 137: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	206, // 138: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	207, // 139: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	208, // 140: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	209, // 141: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	210, // 142: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	182, // 143: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	211, // 144: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	208, // 145: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	182, // 146: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	62,  // 147: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	208, // 148: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	209, // 149: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	182, // 150: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	66,  // 151: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	209, // 152: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	183, // 153: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	212, // 154: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	213, // 155: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	180, // 156: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	209, // 157: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	16,  // 158: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	214, // 159: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	70,  // 160: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	69,  // 161: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	182, // 162: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	182, // 163: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	183, // 164: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	213, // 165: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	215, // 166: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	215, // 167: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	216, // 168: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	217, // 169: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	180, // 170: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	218, // 171: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	74,  // 172: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	219, // 173: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	180, // 174: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	216, // 175: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	220, // 176: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	76,  // 177: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	75,  // 178: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	221, // 179: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	210, // 180: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	222, // 181: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
 	1,   // 182: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	207, // 183: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	207, // 184: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	181, // 185: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	181, // 186: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	76,  // 187: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	79,  // 188: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	222, // 189: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	181, // 190: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	207, // 191: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	181, // 192: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	83,  // 193: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	92,  // 194: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	207, // 195: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	223, // 196: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	224, // 197: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	225, // 198: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	226, // 199: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	84,  // 200: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	227, // 201: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	92,  // 202: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	91,  // 203: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	211, // 204: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	213, // 205: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	212, // 206: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	220, // 207: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	228, // 208: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	229, // 209: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	208, // 210: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 211: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 212: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	95,  // 213: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	94,  // 214: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 215: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	58,  // 216: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	97,  // 217: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	96,  // 218: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 219: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	177, // 220: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	102, // 221: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	207, // 222: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	103, // 223: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	104, // 224: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	106, // 225: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	154, // 226: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	181, // 227: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	98,  // 228: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	99,  // 229: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	105, // 230: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	215, // 231: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	207, // 232: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	181, // 233: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	109, // 234: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	110, // 235: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	111, // 236: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	230, // 237: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	222, // 238: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 239: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 240: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	79,  // 241: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	114, // 242: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	117, // 243: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	116, // 244: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	231, // 245: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	115, // 246: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 247: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 248: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 249: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	232, // 250: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	233, // 251: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	232, // 252: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 253: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	232, // 254: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 255: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	232, // 256: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	136, // 257: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	232, // 258: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	232, // 259: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	136, // 260: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	232, // 261: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	153, // 262: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	143, // 263: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	154, // 264: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 265: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	144, // 266: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	154, // 267: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 268: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 269: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 270: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 271: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 272: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 273: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 274: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 275: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	118, // 276: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	120, // 277: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	122, // 278: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	124, // 279: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	126, // 280: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	128, // 281: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	130, // 282: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	132, // 283: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	134, // 284: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	137, // 285: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	139, // 286: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	141, // 287: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	143, // 288: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	145, // 289: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	147, // 290: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	151, // 291: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	149, // 292: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 293: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 294: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 295: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 296: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 297: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 298: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 299: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	119, // 300: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	121, // 301: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	123, // 302: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	125, // 303: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	127, // 304: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	129, // 305: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	131, // 306: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	133, // 307: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	135, // 308: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	138, // 309: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	140, // 310: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	142, // 311: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	144, // 312: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	146, // 313: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	148, // 314: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	152, // 315: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	150, // 316: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	293, // [293:317] is the sub-list for method output_type
-	269, // [269:293] is the sub-list for method input_type
-	269, // [269:269] is the sub-list for extension type_name
-	269, // [269:269] is the sub-list for extension extendee
-	0,   // [0:269] is the sub-list for field type_name
+	208, // 183: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	208, // 184: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	182, // 185: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	182, // 186: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	77,  // 187: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	80,  // 188: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	223, // 189: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	182, // 190: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	208, // 191: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	182, // 192: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	84,  // 193: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	93,  // 194: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	208, // 195: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	224, // 196: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	225, // 197: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	226, // 198: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	227, // 199: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	85,  // 200: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	228, // 201: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	93,  // 202: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	92,  // 203: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	212, // 204: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	214, // 205: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	213, // 206: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	221, // 207: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	229, // 208: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	230, // 209: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	209, // 210: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 211: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 212: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	96,  // 213: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	95,  // 214: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 215: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	59,  // 216: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	98,  // 217: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	97,  // 218: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	3,   // 219: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	178, // 220: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	103, // 221: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	208, // 222: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	104, // 223: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	105, // 224: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	107, // 225: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	155, // 226: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	182, // 227: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	99,  // 228: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	100, // 229: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	106, // 230: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	216, // 231: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	208, // 232: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	182, // 233: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	110, // 234: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	111, // 235: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	112, // 236: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	231, // 237: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	223, // 238: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	116, // 239: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 240: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	80,  // 241: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	115, // 242: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 243: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	118, // 244: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	117, // 245: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	232, // 246: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	116, // 247: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 248: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	115, // 249: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 250: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	233, // 251: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	234, // 252: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	233, // 253: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	137, // 254: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	233, // 255: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 256: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	233, // 257: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	137, // 258: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	233, // 259: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	233, // 260: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	137, // 261: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	233, // 262: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	154, // 263: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	144, // 264: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	155, // 265: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 266: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	145, // 267: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	155, // 268: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	116, // 269: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	95,  // 270: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 271: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 272: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	99,  // 273: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	101, // 274: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	108, // 275: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	113, // 276: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	119, // 277: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	121, // 278: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	123, // 279: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	125, // 280: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	127, // 281: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	129, // 282: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	131, // 283: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	133, // 284: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	135, // 285: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	138, // 286: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	140, // 287: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	142, // 288: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	144, // 289: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	146, // 290: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	148, // 291: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	152, // 292: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	150, // 293: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	97,  // 294: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 295: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	59,  // 296: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	100, // 297: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	102, // 298: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	109, // 299: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	114, // 300: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	120, // 301: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	122, // 302: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	124, // 303: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	126, // 304: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	128, // 305: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	130, // 306: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	132, // 307: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	134, // 308: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	136, // 309: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	139, // 310: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	141, // 311: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	143, // 312: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	145, // 313: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	147, // 314: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	149, // 315: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	153, // 316: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	151, // 317: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	294, // [294:318] is the sub-list for method output_type
+	270, // [270:294] is the sub-list for method input_type
+	270, // [270:270] is the sub-list for extension type_name
+	270, // [270:270] is the sub-list for extension extendee
+	0,   // [0:270] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -14758,7 +14886,7 @@ func file_transport_pb_service_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      3,
 			NumMessages:   151,
 			NumExtensions: 0,
 			NumServices:   3,
