@@ -115,7 +115,7 @@ func (s *Service) readAnyCopy(ctx context.Context, file *boardpb.Attachment, fro
 func (s *Service) findCopies(ctx context.Context, sum string) (copies []place, _ error) {
 	owners, err := s.Store.List(ctx, "")
 	for _, owner := range owners {
-		if len(owner.Name) != len(s.clusterID()) { // such as lost+found, which a node may not read
+		if !isClusterID(owner.Name) { // such as lost+found, which a node may not read
 			continue
 		}
 		uploads, unread := s.Store.List(ctx, path.Join(owner.Name, "files", sum))

@@ -84,6 +84,12 @@ func randomID() string {
 
 func isID(text string) bool { return attachname.IsHex(text, 32) }
 
+// isClusterID recognises a UUID, to which a recovery may have added ".r" and its time.
+func isClusterID(name string) bool {
+	origin, recovered, _ := strings.Cut(name, ".r")
+	return isID(strings.ReplaceAll(origin, "-", "")) && strings.Trim(recovered, "0123456789") == ""
+}
+
 func (s *Service) putManifest(ctx context.Context, name string, m manifest) error {
 	text, err := json.Marshal(m)
 	if err == nil {
