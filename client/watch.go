@@ -63,7 +63,8 @@ type Message struct {
 	Rev       uint64
 	Event     *boardpb.Event
 	Entry     *boardpb.Entry
-	ValueGone bool // the value was trimmed before it could be sent
+	ValueGone bool          // the value was trimmed before it could be sent
+	Mark      *boardpb.Mark // Entry is invalidated, or rests on a record that is
 }
 
 // told is what a node said at once: events, or one other thing.
@@ -95,7 +96,7 @@ type Watch struct {
 	until    uint64 // with NoFollow and FromRev: the revision that must be reached
 	whole    bool   // the snapshot, if any, was delivered
 	spooling bool   // the consumer was too slow for the node, so the snapshot is taken whole first
-	spool    []*boardpb.Entry
+	spool    []*wirepb.WatchResponse
 	alone    *endpoint // that has no room for it among others
 	at       string    // where it is connected, as OnState was told
 	firstOne sync.Once
@@ -175,7 +176,7 @@ func (w *Watch) Next(ctx context.Context) (Message, error) {
 	}
 	e := w.rest[0]
 	w.rest = w.rest[1:]
-	return Message{Kind: MessageEvent, Rev: e.Event.Rev, Event: e.Event, Entry: e.Entry, ValueGone: e.ValueGone}, nil
+	return Message{Kind: MessageEvent, Rev: e.Event.Rev, Event: e.Event, Entry: e.Entry, ValueGone: e.ValueGone, Mark: e.Mark}, nil
 }
 
 // take waits for what a node says next. The context of the watch ends the watch, which ends the wait: a
@@ -385,10 +386,10 @@ func (w *Watch) deliver(resp *wirepb.WatchResponse, wait bool) error {
 		return w.began(m.Opened, wait)
 	case *wirepb.WatchResponse_Entry:
 		if w.spooling {
-			w.spool = append(w.spool, m.Entry)
+			w.spool = append(w.spool, resp)
 			return nil
 		}
-		return w.putEntry(m.Entry, wait)
+		return w.putEntry(resp, wait)
 	case *wirepb.WatchResponse_SnapshotEnd:
 		if err := w.unspool(m.SnapshotEnd.Rev); err != nil {
 			return err
@@ -411,8 +412,8 @@ func (w *Watch) deliver(resp *wirepb.WatchResponse, wait bool) error {
 	return nil // a message of a newer server: additive, so without meaning for what we asked
 }
 
-func (w *Watch) putEntry(e *boardpb.Entry, wait bool) error {
-	return w.put(told{one: &Message{Kind: MessageEntry, Rev: e.Rev, Entry: e}}, wait)
+func (w *Watch) putEntry(m *wirepb.WatchResponse, wait bool) error {
+	return w.put(told{one: &Message{Kind: MessageEntry, Rev: m.GetEntry().Rev, Entry: m.GetEntry(), Mark: m.Mark}}, wait)
 }
 
 // unspool delivers a snapshot that was taken into memory, at the consumer's pace.

@@ -26,6 +26,7 @@ func AttachmentsRow(row *wirepb.AttachmentsRow) Object {
 	o.AddSet("prerequisite", row.GetPrerequisite())
 	o.Add("attachments", Attachments(row.GetAttachments()))
 	o.AddSet("withheld", row.GetWithheld())
+	AddMark(&o, row.GetMark())
 	return o
 }
 

@@ -17,6 +17,7 @@ func Preview(p *wirepb.Preview) Object {
 	o.AddSet("ref", p.Ref)
 	o.AddSet("gone", p.Gone)
 	o.AddSet("withheld", p.Withheld)
+	AddMark(&o, p.Mark)
 	return o
 }
 

@@ -25,6 +25,7 @@ func Get(answer *wirepb.GetAnswer, now int64, withValue bool) Object {
 		o.Add("mode", ModeWord(answer.GetMode()))
 	}
 	AddMark(&o, answer.GetMark())
+	addInputNotes(&o, answer.GetInputNotes())
 	return o
 }
 
@@ -34,9 +35,7 @@ func History(rev uint64, answer *wirepb.HistoryAnswer, since uint64) Object {
 	marks := MarksByRef(answer.GetMarks())
 	for _, e := range answer.GetEntries() {
 		if e.GetRev() > since {
-			o := Entry(e, true)
-			AddMark(&o, MarkOf(marks, e))
-			versions = append(versions, o)
+			versions = append(versions, MarkedEntry(e, MarkOf(marks, e)))
 		}
 	}
 	return Obj("rev", rev, "versions", versions, "has_more", answer.GetHasMore(),
@@ -68,9 +67,11 @@ func Dump(board string, rev uint64, entries, leases []Object) Object {
 }
 
 // Watched is one line of a watch: an event, or an entry of the snapshot if e is nil.
-func Watched(e *boardpb.Event, entry *boardpb.Entry, withValue, gone bool) Object {
+func Watched(e *boardpb.Event, entry *boardpb.Entry, mark *boardpb.Mark, withValue, gone bool) Object {
 	if e == nil {
-		return append(Obj("kind", "snapshot"), Entry(entry, withValue)...)
+		o := append(Obj("kind", "snapshot"), Entry(entry, withValue)...)
+		AddMark(&o, mark)
+		return o
 	}
 	o := Event(e)
 	if withValue && entry != nil {
@@ -78,6 +79,7 @@ func Watched(e *boardpb.Event, entry *boardpb.Entry, withValue, gone bool) Objec
 		addAttachments(&o, "attachments", entry.GetAttachments())
 	}
 	o.AddSet("value_gone", gone)
+	AddMark(&o, mark)
 	return o
 }
 
@@ -89,9 +91,9 @@ func ChangeWord(it *wirepb.DiffItem) string {
 func diffObject(it *wirepb.DiffItem) Object {
 	o := Obj("key", it.GetKey(), "change", ChangeWord(it))
 	if it.GetBefore() != nil {
-		o.Add("before", Entry(it.GetBefore(), true))
+		o.Add("before", MarkedEntry(it.GetBefore(), it.GetBeforeMark()))
 	}
-	o.Add("after", Entry(it.GetAfter(), true))
+	o.Add("after", MarkedEntry(it.GetAfter(), it.GetAfterMark()))
 	o.AddSet("count_before", it.GetCountBefore())
 	o.AddSet("count_after", it.GetCountAfter())
 	return o

@@ -2,8 +2,10 @@ package jsonform
 
 import (
 	"fmt"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 )
 
 // AddMark adds what a reader must know of a record.
@@ -16,6 +18,30 @@ func AddMark(o *Object, m *boardpb.Mark) {
 	}
 	o.AddSet("rests_on_more", m.GetMore())
 	o.AddSet("rests_on_unknown", MarkWord(m) == SourcesUnknown)
+}
+
+// MarkedEntry is a version with its value and its mark.
+func MarkedEntry(e *boardpb.Entry, m *boardpb.Mark) Object {
+	o := Entry(e, true)
+	AddMark(&o, m)
+	return o
+}
+
+// markObject is a mark that stands apart from its record. It is nil for nil.
+func markObject(m *boardpb.Mark) (o Object) {
+	o.AddSet("ref", strings.TrimPrefix(m.GetRef(), "kv:"))
+	AddMark(&o, m)
+	return o
+}
+
+// addInputNotes adds what a job must know about its inputs, both in words and as data.
+func addInputNotes(o *Object, notes *boardpb.InputNotes) {
+	if notes == nil {
+		return
+	}
+	o.AddSet("input_warnings", marktext.InputWarnings(notes))
+	o.AddSet("input_marks", Each(notes.Marks, markObject))
+	o.AddSet("more_input_marks", notes.MoreMarks)
 }
 
 func invalidationObject(v *boardpb.Invalidation) Object {

@@ -45,6 +45,8 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	addAttachments(&o, "attachments", item.Attachments)
 	addAttachments(&o, "input_attachments", item.InputAttachments)
 	o.AddSet("input_ref", item.InputRef)
+	o.AddSet("input_mark", markObject(item.InputMark))
+	o.AddSet("result_mark", markObject(item.ResultMark))
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)

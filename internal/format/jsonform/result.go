@@ -50,6 +50,8 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("posted_version", r.GetPostedVersion())
 	o.AddSet("needs", Needs(r.GetNeeds()))
 	o.AddSet("has_attachments", r.GetHasAttachments())
+	AddMark(&o, r.GetMark())
+	addInputNotes(&o, r.GetInputNotes())
 	o.AddSet("depth", r.GetDepth())
 	o.AddSet("retried", Retried(r.GetRetried()))
 	o.AddSet("time_limit_in_ms", r.GetTimeLimitInMs())

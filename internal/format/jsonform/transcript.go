@@ -92,8 +92,10 @@ func Threads(rev uint64, page *wirepb.ThreadsAnswer) Object {
 }
 
 func threadObject(t *wirepb.ThreadRow) Object {
-	return Obj("root", t.GetRoot(), "author", t.GetAuthor(), "opening", t.GetOpening(), "replies", t.GetReplies(),
+	o := Obj("root", t.GetRoot(), "author", t.GetAuthor(), "opening", t.GetOpening(), "replies", t.GetReplies(),
 		"latest", t.GetLatest(), "latest_author", t.GetLatestAuthor(), "latest_time", Time(t.GetLatestWallMs()))
+	AddMark(&o, t.GetMark())
+	return o
 }
 
 // Delta is the messages that the caller has not accepted yet.

@@ -25,7 +25,7 @@ func attachmentRoutes() group {
 			handler: handle(download), cached: true},
 	}, shapes: shapes{
 		"Upload":         "...Attachment ticket",
-		"AttachmentsRow": "ref prerequisite? attachments:[Attachment] withheld?:bool",
+		"AttachmentsRow": "ref prerequisite? attachments:[Attachment] withheld?:bool ...Mark",
 	}}
 }
 

@@ -79,6 +79,7 @@ func (in *downloadInput) find(q *request) (ref string, _ *boardpb.Attachment, _ 
 		return "", nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "name",
 			Message: fmt.Sprintf("%s has no file %.512q", row.Ref, in.Name), Hint: "GET /attachments?ref=" + row.Ref + " lists its files"})
 	}
+	q.setMark(row.Mark)
 	return row.Ref, row.Attachments[i], nil
 }
 

@@ -22,7 +22,7 @@ func eventRoutes() group {
 			handler: handle(waitForChange), answer: "EventPage"},
 	}, shapes: shapes{
 		"EventPage": "outcome rev:int events:[FeedEvent] cursor has_more:bool unmatched?:[string]",
-		"FeedEvent": "...Event value?:any value_gone?:bool attachments?:[Attachment]",
+		"FeedEvent": "...Event value?:any value_gone?:bool attachments?:[Attachment] ...Mark",
 	}}
 }
 

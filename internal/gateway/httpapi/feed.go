@@ -123,7 +123,7 @@ func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*
 }
 
 func (f *feed) object(e *wirepb.WatchEvent) jsonform.Object {
-	return jsonform.Watched(e.Event, e.Entry, f.filter.IncludeValues, e.ValueGone)
+	return jsonform.Watched(e.Event, e.Entry, e.Mark, f.filter.IncludeValues, e.ValueGone)
 }
 
 // page reads up to limit events, and waits if there is none yet. It leaves the cursor behind them.

@@ -18,7 +18,7 @@ func insightRoutes() group {
 		{method: "GET", path: onBoard + "/forecast", id: "getForecast", summary: "Estimate the time that is left for queues",
 			handler: handle(getForecast), answer: "rev:int queues:[Forecast]"},
 	}, shapes: shapes{
-		"Preview":        "text bytes:int truncated?:bool ref? gone?:bool withheld?:bool",
+		"Preview":        "text bytes:int truncated?:bool ref? gone?:bool withheld?:bool ...Mark",
 		"FailureGroup":   "id reason count:int parked:int example:FailureExample time?:time",
 		"FailureExample": "key reason",
 		"GraphNode":      "key level:int status? counts?:Counts more_prerequisites?:int more_dependents?:int",

@@ -23,7 +23,7 @@ func keyRoutes() group {
 		{method: "GET", path: onBoard + "/keys", id: "listKeys", summary: "List keys, with or without their values",
 			handler: handle(listKeys), answer: "rev:int keys:[KeyRow|KeyVersion] next? cursor? outcome?"},
 		{method: "GET", path: onBoard + "/keys/{key...}", id: "getKey", summary: "Read a key",
-			handler: handle(getKey), answer: "...KeyVersion count?:int lease?:Lease mode? outcome?", cached: true},
+			handler: handle(getKey), answer: "...KeyVersion count?:int lease?:Lease mode? outcome? ...InputNotes", cached: true},
 		{method: "PUT", path: onBoard + "/keys/{key...}", id: "setKey", summary: "Create a key, or replace the version that you name",
 			handler: handle(setKey), answer: "Result"},
 		{method: "DELETE", path: onBoard + "/keys/{key...}", id: "deleteKey", summary: "Delete a key",
@@ -67,6 +67,7 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 	}
 	current := stamp{q.board.Incarnation(), got.GetEntry().GetVersion()}
 	q.w.Header().Set("ETag", etag(current.incarnation, current.number))
+	q.setMark(got.Mark)
 	matches, matchErr := listsETag("If-Match", cmp.Or(in.IfMatch, "*"), current)
 	cached, cachedErr := listsETag("If-None-Match", in.IfNoneMatch, current)
 	switch err := cmp.Or(matchErr, cachedErr); {

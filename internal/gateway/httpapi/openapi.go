@@ -167,6 +167,9 @@ func (r *route) responses(named shapes) object {
 		"4XX": reference("responses", "Problem"),
 		"5XX": reference("responses", "Problem"),
 	}
+	if r.answer == "" || r.id == "getKey" {
+		headers[headerMark] = object{"schema": typeSchema("string"), "description": "Set if the version is invalidated, or may rest on one that is."}
+	}
 	if r.answer == "" {
 		headers["ETag"] = object{"schema": typeSchema("string"), "description": "The SHA-256 of the whole file, in quotes."}
 		headers[headerRef] = object{"schema": typeSchema("string"), "description": "The version that has the file, as KEY@VERSION."}

@@ -20,7 +20,7 @@ func provenanceRoutes() group {
 			handler: handle(invalidateRecord), answer: "Result"},
 	}, shapes: shapes{
 		"WhyRow":       "what who about since ends_in_ms?:int command? route?",
-		"DiffRow":      "key change before?:Entry after:Entry count_before?:int count_after?:int",
+		"DiffRow":      "key change before?:KeyVersion after:KeyVersion count_before?:int count_after?:int",
 		"TracedRecord": "...Entry ...Mark",
 		"TraceRow":     "ref cites_it:bool distance:int gone?:bool author? time?:time rev?:int source? invalidated?:Invalidation",
 		"Reader":       "principal loop? lowest_version:int highest_version:int reads:int time:time perhaps?:bool",

@@ -16,6 +16,7 @@ func queueRoutes() group {
 	const requeued = "...Result count:int skipped?:int dry_run?:bool"
 	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool"
 	const files = " attachments?:[Attachment] input_attachments?:[Attachment] input_ref?"
+	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
 			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int"},
@@ -46,8 +47,8 @@ func queueRoutes() group {
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason?
 			changed_at?:time counts?:Counts`,
 		"Rate":           "count:int per_ms:int",
-		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing" + files,
-		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing" + files,
+		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing" + files + marks,
+		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing" + files + marks,
 	}}
 }
 

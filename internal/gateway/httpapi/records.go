@@ -9,7 +9,8 @@ func recordShapes() shapes {
 			previous?:[Previous] posted_version?:int needs?:[Need] your_lease?:Ended counts?:Counts next?:int ended?:[Ended]
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of?
-			has_attachments?:bool depth?:int retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]`,
+			has_attachments?:bool depth?:int retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]
+			...Mark ...InputNotes`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref?",
 		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] input_ref? outdated_refs?:[string] partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
@@ -26,6 +27,8 @@ func recordShapes() shapes {
 			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef attachments?:[Attachment]`,
 		"Attachment":   "name size:int sha256",
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
+		"MarkedRef":    "ref ...Mark",
+		"InputNotes":   "input_warnings?:[string] input_marks?:[MarkedRef] more_input_marks?:int",
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]

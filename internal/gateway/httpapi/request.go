@@ -14,6 +14,7 @@ import (
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/gateway/caller"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
@@ -27,6 +28,7 @@ const (
 	headerForgetLane     = "Raftboard-Forget-Lane"
 	headerIncarnation    = "Raftboard-Incarnation"
 	headerItem           = "Raftboard-Item"
+	headerMark           = "Raftboard-Mark"
 	headerRef            = "Raftboard-Ref"
 	headerRev            = "Raftboard-Rev"
 	headerStale          = "Raftboard-Stale"
@@ -219,4 +221,11 @@ func written(res *boardpb.Result, err error) (jsonform.Object, error) {
 		return nil, refuse(res)
 	}
 	return jsonform.Result(res), nil
+}
+
+// setMark says what is wrong with a value in a header, because raw bytes have no other place for it.
+func (q *request) setMark(m *boardpb.Mark) {
+	if m != nil {
+		q.w.Header().Set(headerMark, marktext.Sentence(m))
+	}
 }

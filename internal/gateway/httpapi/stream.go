@@ -105,7 +105,7 @@ func (s *eventStream) begin() error {
 
 func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapshot bool) error {
 	if entry := m.GetEntry(); entry != nil { // without an id, a snapshot that breaks off begins again
-		return s.write("snapshot", "", jsonform.Watched(nil, entry, s.filter.IncludeValues, false))
+		return s.write("snapshot", "", jsonform.Watched(nil, entry, m.Mark, s.filter.IncludeValues, false))
 	}
 	err := s.advance(ctx, m, func(e *wirepb.WatchEvent) error { return s.write("", s.cursor.String(), s.object(e)) })
 	if err == nil && m.GetEvents() == nil && (m.GetOpened() == nil || !snapshot) {

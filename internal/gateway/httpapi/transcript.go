@@ -28,7 +28,7 @@ func transcriptRoutes() group {
 		"Sidecar":      "traces:[MessageTrace] mentions:[Mention] parts:[any] sidecar_discarded?:bool",
 		"MessageTrace": "offset:int kind topic? target?:int cites?:[int] text?",
 		"Mention":      "offset:int text name? desk? quiet?:bool",
-		"Thread":       "root:int author opening replies:int latest:int latest_author latest_time:time",
+		"Thread":       "root:int author opening replies:int latest:int latest_author latest_time:time ...Mark",
 	}}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/model/tooldef"
@@ -70,7 +71,7 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 	case in.FromByte > int64(row.Attachments[i].Size) || in.ToByte > 0 && in.ToByte <= in.FromByte:
 		return nil, badInput("from_byte must be below to_byte, and within the %d bytes of the file", row.Attachments[i].Size)
 	}
-	seen, err := readText(ctx, b, row.Ref, row.Attachments[i], in)
+	seen, err := readText(ctx, b, row, row.Attachments[i], in)
 	if refused, is := errors.AsType[*client.Error](err); is && refused.Result.Code == boardpb.Code_CODE_ATTACHMENT_LOST {
 		r := refused.Result
 		r.Message, r.Reason = "the store has lost this file", r.Message // it quotes the name, and a reason is fenced
@@ -79,10 +80,10 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 }
 
 // readText shows a page of a file. It fetches only that page and the start, which tells the encoding.
-func readText(ctx context.Context, b *client.Board, ref string, file *boardpb.Attachment, in readInput) (*client.Observation, error) {
+func readText(ctx context.Context, b *client.Board, row *wirepb.AttachmentsRow, file *boardpb.Attachment, in readInput) (*client.Observation, error) {
 	ctx, cancel := context.WithTimeout(ctx, MaxWait)
 	defer cancel()
-	size := int64(file.Size)
+	ref, size := row.Ref, int64(file.Size)
 	wanted := min(cmp.Or(in.ToByte, size), size)
 	limit := min(cmp.Or(in.LimitBytes, pageBytes), modeltext.MaxAnswer, wanted-in.FromByte)
 	offset := max(0, in.FromByte-longestChar) &^ 1 // UTF-16 comes in pairs of bytes
@@ -107,6 +108,9 @@ func readText(ctx context.Context, b *client.Board, ref string, file *boardpb.At
 		content, used, name := enc.decode(page.Bytes()[start:], int(in.FromByte-offset)+limit-start)
 		from, to := offset+int64(start), offset+int64(start+used)
 		text := fmt.Sprintf("Bytes %d to %d of %d of this file of %s, read as %s:\n%s", from, to, size, ref, name, modeltext.FenceFile(content))
+		if row.Mark != nil {
+			text += "\nWarning: " + marktext.Sentence(row.Mark) + "."
+		}
 		if to < size {
 			text += fmt.Sprintf("\nTo read on, call bb_read with key %s, the same file and from_byte %d", ref, to)
 		}

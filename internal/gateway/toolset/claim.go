@@ -102,7 +102,7 @@ func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant) (*clien
 			if details := describeGrant(g, room); len(details) > 0 {
 				out.add("%s", modeltext.FenceItem(g.Input, details.String()))
 			}
-			out[len(out)-1] += files[i]
+			out[len(out)-1] += inputWarnings(g, room) + files[i]
 		}
 		return out.String() + "\n" + next, nil
 	}))

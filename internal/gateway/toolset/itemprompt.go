@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
@@ -31,9 +33,25 @@ func ItemPrompt(ctx context.Context, b *client.Board, g lease.Grant, instruction
 
 func fencedGrant(g lease.Grant, room int) string {
 	if details := describeGrant(g, room); len(details) > 0 {
-		return modeltext.FenceItem(g.Input, details.String())
+		return modeltext.FenceItem(g.Input, details.String()) + inputWarnings(g, pageBytes)
 	}
 	return "The item has no input."
+}
+
+// inputWarnings follows the fence of an item, because the board says this and no agent. It has about room bytes of details.
+func inputWarnings(g lease.Grant, room int) string {
+	text := strings.Join(marktext.InputWarnings(g.Result.InputNotes), "; ")
+	switch {
+	case text == "":
+		return ""
+	case len(text) > room:
+		return "\nWarning: its inputs have problems, which bb_claim with this key alone lists."
+	}
+	text = "\nWarning: " + text + "."
+	if len(g.Result.InputNotes.Marks) > 0 {
+		text += " Do not take an invalidated record for true; bb_read with its ref and trace gives the reason."
+	}
+	return text
 }
 
 // neededResults reads each result by itself, all at once. So only their starts travel, in one round trip, and a result

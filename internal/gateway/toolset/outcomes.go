@@ -12,6 +12,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
@@ -272,6 +273,9 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 		line += " by " + item.Worker
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += " by " + strings.Join(item.BlockedBy, ", ")
+	}
+	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {
+		line += " [" + marktext.Sentence(mark) + "]"
 	}
 	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)
 	if line += landingLines(item.Landing, room); text == "" {

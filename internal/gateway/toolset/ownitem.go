@@ -71,7 +71,7 @@ func grantOf(ctx context.Context, a *Agent, record *boardpb.Lease) (lease.Grant,
 		return lease.Grant{}, err
 	}
 	r := &boardpb.Result{Key: h.Key, Value: item.GetEntry().GetValue(), Version: item.GetEntry().GetVersion(),
-		Previous: record.Previous, Retried: record.Retried}
+		Previous: record.Previous, Retried: record.Retried, InputNotes: item.GetInputNotes()}
 	if record.PostedVersion < r.Version {
 		r.PostedVersion = record.PostedVersion
 	}

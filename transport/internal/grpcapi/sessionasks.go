@@ -161,7 +161,7 @@ func (c *session) settle(ctx context.Context) {
 		if a.err != nil {
 			r = refusal.ResultOf(a.err)
 		}
-		if again := refusal.WasNotDone(r) && !a.left; again || r.File != nil {
+		if again := refusal.WasNotDone(r) && !a.left; again || r.File != nil || query.NeedsMarks(r) {
 			c.goOn(ctx, a, r, a.leader)
 			continue
 		}

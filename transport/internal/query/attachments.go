@@ -60,7 +60,7 @@ func versionRef(key string, version uint64) string { return fmt.Sprintf("%s@%d",
 
 func filesRow(b *state.Board, key string, version uint64) *wirepb.AttachmentsRow {
 	files, withheld := b.AttachmentsAt(key, version)
-	return &wirepb.AttachmentsRow{Ref: versionRef(key, version), Attachments: files, Withheld: withheld}
+	return &wirepb.AttachmentsRow{Ref: versionRef(key, version), Attachments: files, Withheld: withheld, Mark: markOfRef(b, versionRef(key, version))}
 }
 
 func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.AttachmentsAnswer {

@@ -22,7 +22,6 @@ const (
 	defaultHits   = 10
 	maxHits       = 1000
 	snippetBytes  = 360
-	restsOnNamed  = 4 // of a hit, so that a full page fits into an answer
 
 	// A search lets others run, and looks whether it was cancelled, after about a millisecond of text.
 	bytesPerTurn   = 128 << 10
@@ -192,9 +191,6 @@ func describeHit(all *records, r record) (hit *wirepb.Hit) {
 		return &wirepb.Hit{Ref: state.Ref{Kind: state.RefFile, Key: state.FileID(f.Number), Number: f.Version}.String(), Kind: "file",
 			Key: f.Path, Author: f.Author, WallMs: f.WallMs}
 	}
-	hit.Superseded, hit.Mark = all.isSuperseded(r), all.b.Mark(all.b.EntryByRef(hit.Ref))
-	if len(hit.Mark.GetRestsOn()) > restsOnNamed {
-		hit.Mark.RestsOn, hit.Mark.More = hit.Mark.RestsOn[:restsOnNamed], true
-	}
+	hit.Superseded, hit.Mark = all.isSuperseded(r), markOfRef(all.b, hit.Ref)
 	return hit
 }

@@ -12,11 +12,11 @@ import (
 
 func addPreviews(b *state.Board, actor *boardpb.Actor, m board.Match, row *wirepb.SearchRow) {
 	if m.Lease == nil {
-		row.Value = valuePreview(cmp.Or(m.Matched, m.Entry), false)
+		row.Value = valuePreview(b, cmp.Or(m.Matched, m.Entry), false)
 		return
 	}
 	item := m.Values(b)
-	row.Input, row.Result = valuePreview(item.Input, item.InputGone), valuePreview(item.Result, item.ResultGone)
+	row.Input, row.Result = valuePreview(b, item.Input, item.InputGone), valuePreview(b, item.Result, item.ResultGone)
 	if item.Result != nil && item.Result.Key != m.Key && mayReadKey(b, actor, item.Result.Key) != nil {
 		row.Result = &wirepb.Preview{Withheld: true}
 	}
@@ -25,7 +25,7 @@ func addPreviews(b *state.Board, actor *boardpb.Actor, m board.Match, row *wirep
 	}
 }
 
-func valuePreview(e *boardpb.Entry, gone bool) *wirepb.Preview {
+func valuePreview(b *state.Board, e *boardpb.Entry, gone bool) *wirepb.Preview {
 	switch {
 	case gone:
 		return &wirepb.Preview{Gone: true}
@@ -33,7 +33,7 @@ func valuePreview(e *boardpb.Entry, gone bool) *wirepb.Preview {
 		return nil
 	}
 	out := preview(insight.ValuePreview(e.Value))
-	out.Ref = refOf(e)
+	out.Ref, out.Mark = refOf(e), MarkOf(b, e)
 	return out
 }
 

@@ -48,6 +48,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 	}
 	out := &wirepb.ResultsAnswer{Next: next, Detailed: true, Removed: &wirepb.RemovedCount{}}
 	out.Removed.AtLeast, out.Removed.AtMost, out.Removed.Incomplete = board.RemovedOf(b, q.Pattern)
+	var room markRoom
 	for _, item := range items {
 		l := item.Lease
 		row := &wirepb.ItemResult{
@@ -55,6 +56,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
 			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(),
+			InputMark: MarkOf(b, item.Input), ResultMark: MarkOf(b, item.Result),
 		}
 		if len(row.InputAttachments) > 0 {
 			row.InputRef = versionRef(l.Key, item.Input.Version)
@@ -71,6 +73,10 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			}
 		}
 		out.Items = append(out.Items, row)
+		if room.isFullAfter(row.InputMark, row.ResultMark) {
+			out.Next = l.Key
+			break
+		}
 	}
 	answer.Answer = &wirepb.ReadResponse_Results{Results: out}
 	return nil

@@ -229,6 +229,9 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 func get(b *state.Board, q *wirepb.GetQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entry, count, lease, mode, refused := board.Get(b, q.Key)
 	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: lease, Mode: mode, Mark: b.Mark(entry)}}
+	if lease.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && !b.Past() && b.Within() == "" {
+		answer.GetGet().InputNotes = InputNotes(b, lease)
+	}
 	return refused
 }
 
@@ -253,6 +256,7 @@ func diff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boa
 		return refused
 	}
 	out := make([]*wirepb.DiffItem, len(found))
+	var room markRoom
 	for i, d := range found {
 		change := wirepb.Change_CHANGE_CHANGED
 		switch {
@@ -262,7 +266,11 @@ func diff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boa
 			change = wirepb.Change_CHANGE_WENT
 		}
 		out[i] = &wirepb.DiffItem{Key: d.Key, Change: change, Before: d.Before, After: d.After,
-			CountBefore: d.CountBefore, CountAfter: d.CountAfter}
+			CountBefore: d.CountBefore, CountAfter: d.CountAfter, BeforeMark: MarkOf(b, d.Before), AfterMark: MarkOf(b, d.After)}
+		if room.isFullAfter(out[i].BeforeMark, out[i].AfterMark) {
+			out, next = out[:i+1], d.Key
+			break
+		}
 	}
 	answer.Rev = to
 	answer.Answer = &wirepb.ReadResponse_Diff{Diff: &wirepb.DiffAnswer{Items: out, FromRev: q.FromRev, ToRev: to, Next: next}}

@@ -153,6 +153,7 @@ func threads(b *state.Board, q *wirepb.ThreadsQuery, answer *wirepb.ReadResponse
 	out := &wirepb.ThreadsAnswer{Next: next}
 	for _, t := range all {
 		out.Threads = append(out.Threads, &wirepb.ThreadRow{Root: t.Root.Sequence, Author: t.Root.Author.Id, Opening: t.Opening, Replies: t.Replies,
+			Mark:   markOfRef(b, state.MessageKey(t.Root.Sequence)),
 			Latest: t.Latest.Sequence, LatestAuthor: t.Latest.Author.Id, LatestWallMs: t.Latest.WallMs})
 	}
 	answer.Answer = &wirepb.ReadResponse_Threads{Threads: out}

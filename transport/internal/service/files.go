@@ -15,11 +15,12 @@ import (
 
 // Told puts the answer to an operation on files into the words that a member is told. It ends with
 // what other loops changed, also where the command was refused before the log and so nobody looked
-// (SPEC SM-20); a command without an answer has none.
+// (SPEC SM-20); a command without an answer has none. Any answer gets the marks that it needs.
 func (s *Service) Told(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
 	if c.GetActor() == nil { // it was not let in
 		return r
 	}
+	r = s.withMarks(ctx, c, r)
 	if !board.AboutFiles(c) && r.File == nil || r.Code == boardpb.Code_CODE_UNAVAILABLE {
 		return r
 	}

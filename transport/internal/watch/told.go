@@ -64,15 +64,15 @@ func (t *telling) event() *wirepb.WatchEvent { return t.GetEvents().Events[0] }
 
 // of answers the message of an event. What is asked for by its pointer is the same event, of the same
 // board and incarnation; only very old ones have a new one each time. key is nil unless the value is wanted.
-func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool) *telling {
+func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *telling {
 	retained := key.Retains(e.Version)
 	place := &t[(e.Rev+uint64(e.Sub))%toldAtMost]
-	if last := place.Load(); last != nil {
+	if last := place.Load(); last != nil && mark == nil {
 		if m := last.Value(); m != nil && m.event().Event == e && (m.event().Entry != nil) == retained && m.values == values {
 			return m
 		}
 	}
-	one := &wirepb.WatchEvent{Event: e, ValueGone: values && !retained && hasValue(e)}
+	one := &wirepb.WatchEvent{Event: e, ValueGone: values && !retained && hasValue(e), Mark: mark}
 	if retained {
 		one.Entry = key.Version(e.Version)
 	}
@@ -80,7 +80,7 @@ func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool) *telling {
 	if bytes, err := proto.Marshal(m.WatchResponse); err == nil { // or the stream says what is wrong with it
 		m.bytes = mem.BufferSlice{mem.SliceBuffer(bytes)}
 	}
-	if !one.Entry.GetTriggered() { // what such an input shows depends on its reader
+	if !one.Entry.GetTriggered() && mark == nil { // what such an input shows depends on its reader, and a mark can change
 		made := weak.Make(m)
 		place.Store(&made)
 	}

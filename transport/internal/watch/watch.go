@@ -404,7 +404,11 @@ func (w *watch) page(b *state.Board) (page []*telling, next uint64, compacted *b
 		if w.values && hasValue(e) {
 			key = b.Key(e.Key)
 		}
-		m := w.hub.tellings.of(e, key, w.values)
+		var mark *boardpb.Mark
+		if b.Invalidations() > 0 && key.Retains(e.Version) {
+			mark = query.MarkOf(b, key.Version(e.Version))
+		}
+		m := w.hub.tellings.of(e, key, w.values, mark)
 		page, last = append(page, m), e.Rev
 		bytes += m.bytes.Len()
 		return true

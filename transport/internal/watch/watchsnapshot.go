@@ -37,7 +37,7 @@ func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 				if !w.values {
 					e.Value = nil
 				}
-				if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: e}}); cut != nil {
+				if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: e}, Mark: query.MarkOf(b, e)}); cut != nil {
 					return cut
 				}
 			}

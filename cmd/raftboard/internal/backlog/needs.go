@@ -147,6 +147,7 @@ func (n *needsList) print(key string, item *wirepb.ItemResult) error {
 	if isDone(item) {
 		item.Status = boardpb.ItemStatus_ITEM_STATUS_DONE
 	}
+	n.warnOfMark(item)
 	if isLost(item) {
 		n.gone++
 	} else if item.ResultWithheld {

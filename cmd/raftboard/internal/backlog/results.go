@@ -206,6 +206,7 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 			if item.InputGone || isLost(item) {
 				totals.incomplete++
 			}
+			a.warnOfMark(item)
 			if err := take(item); err != nil {
 				return totals, err
 			}
@@ -238,6 +239,11 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 		a.console.WarnOfLoss("warning: purge or keep_done removed %s of the matching items, so their results are not in this output", count)
 	}
 	return count != ""
+}
+
+// warnOfMark prefers the mark of the result, which usually repeats that of the input.
+func (a *app) warnOfMark(item *wirepb.ItemResult) {
+	a.console.WarnOfMark(cmp.Or(item.ResultMark, item.InputMark))
 }
 
 func (a *app) warnWithheld(items int) {

@@ -69,6 +69,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 			err = f.download(ctx, item)
 		}
 		if err == nil {
+			a.warnOfMark(item)
 			err = show(item)
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -34,14 +35,16 @@ func (a *app) attach(ctx context.Context, cmd *boardpb.Command, paths []string) 
 }
 
 // versionsToFetch returns the version that get has read. Of a list it returns all entries, the newest first.
-func versionsToFetch(ctx context.Context, b *client.Board, got *wirepb.GetAnswer, opts client.ReadOptions) (versions []transfer.Version, err error) {
+func (a *app) versionsToFetch(ctx context.Context, b *client.Board, got *wirepb.GetAnswer, opts client.ReadOptions) (versions []transfer.Version, err error) {
 	page := &wirepb.HistoryAnswer{Entries: []*boardpb.Entry{got.GetEntry()}, HasMore: got.GetCount() > 1}
 	for {
+		marks := jsonform.MarksByRef(page.Marks)
 		for _, e := range page.Entries {
 			if e.Deleted {
 				return versions, nil
 			}
 			if len(e.Attachments) > 0 {
+				a.console.WarnOfMark(jsonform.MarkOf(marks, e))
 				versions = append(versions, transfer.Version{Key: e.Key, Ref: fmt.Sprintf("%s@%d", e.Key, e.Version), Files: e.Attachments})
 			}
 		}

@@ -59,8 +59,9 @@ func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
 		if d.rev == 0 {
 			d.rev = read.Rev
 		}
+		marks := jsonform.MarksByRef(answer.GetMarks())
 		for _, e := range answer.GetEntries() {
-			if err := d.entry(ctx, b, e); err != nil {
+			if err := d.entry(ctx, b, e, jsonform.MarkOf(marks, e)); err != nil {
 				return err
 			}
 		}
@@ -97,9 +98,9 @@ func (d *dumper) collects() bool {
 	return !d.f.markdown && (d.a.console.Out.Form == render.FormJSON || d.a.console.Out.Form == render.FormYAML)
 }
 
-func (d *dumper) entry(ctx context.Context, b *client.Board, e *boardpb.Entry) error {
+func (d *dumper) entry(ctx context.Context, b *client.Board, e *boardpb.Entry, mark *boardpb.Mark) error {
 	if !d.f.history {
-		return d.version(e)
+		return d.version(e, mark)
 	}
 	if e.GetKey() == d.last {
 		return nil
@@ -113,8 +114,9 @@ func (d *dumper) entry(ctx context.Context, b *client.Board, e *boardpb.Entry) e
 		if err != nil {
 			return cli.Refused(err)
 		}
+		marks := jsonform.MarksByRef(answer.GetMarks())
 		for _, v := range answer.GetEntries() {
-			if err := d.version(v); err != nil {
+			if err := d.version(v, jsonform.MarkOf(marks, v)); err != nil {
 				return err
 			}
 			before = v.GetVersion()
@@ -125,10 +127,11 @@ func (d *dumper) entry(ctx context.Context, b *client.Board, e *boardpb.Entry) e
 	}
 }
 
-func (d *dumper) version(e *boardpb.Entry) error {
+func (d *dumper) version(e *boardpb.Entry, mark *boardpb.Mark) error {
+	d.a.console.WarnOfMark(mark)
 	d.count++
 	if d.collects() {
-		d.entries = append(d.entries, jsonform.Entry(e, true))
+		d.entries = append(d.entries, jsonform.MarkedEntry(e, mark))
 		return nil
 	}
 	if d.f.markdown {
@@ -142,7 +145,7 @@ func (d *dumper) version(e *boardpb.Entry) error {
 			{Text: e.GetAuthor()}, {Text: string(e.GetValue())}})
 		return nil
 	}
-	return d.a.console.Out.Stream(append(render.Obj("type", "entry"), render.From(jsonform.Entry(e, true))...), e.GetKey(), nil, nil)
+	return d.a.console.Out.Stream(append(render.Obj("type", "entry"), render.From(jsonform.MarkedEntry(e, mark))...), e.GetKey(), nil, nil)
 }
 
 // flush draws the rows of a page together, so that they stand in columns.

@@ -109,7 +109,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			continue
 		}
 		if files != nil {
-			versions, err := versionsToFetch(ctx, b, answer, a.remote.ReadingAt(f.atRev))
+			versions, err := a.versionsToFetch(ctx, b, answer, a.remote.ReadingAt(f.atRev))
 			if toFetch = append(toFetch, versions...); err != nil {
 				miss(err)
 			}
@@ -162,7 +162,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 // mentionMark says what is wrong with a version, where the output has no place for it.
 func (a *app) mentionMark(e *boardpb.Entry, word string) {
 	if word != "" {
-		a.console.Suggest("$key@$version: $mark; see {trace $key@$version}", e.GetKey(), e.GetVersion(), word)
+		a.console.WarnOfLoss("%s", a.console.Hint("$key@$version: $mark; see {trace $key@$version}", e.GetKey(), e.GetVersion(), word))
 	}
 }
 
@@ -183,6 +183,9 @@ raftboard history facts/port --limit 5`,
 				return cli.Refused(err)
 			}
 			if diff {
+				for _, mark := range answer.GetMarks() {
+					a.console.WarnOfMark(mark)
+				}
 				return a.printDiff(answer.GetEntries())
 			}
 			defer a.console.SayRev(rev)
@@ -393,15 +396,15 @@ func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f 
 
 // follow prints versions of keys from a rev on, until interrupted.
 func (a *app) follow(ctx context.Context, b *client.Board, keys []string, from uint64, raw bool) error {
-	return a.watchLoop(ctx, b, watchFlags{values: true, from: cli.Num(from)}, keys, func(e *boardpb.Event,
-		entry *boardpb.Entry, _ bool) error {
+	return a.watchLoop(ctx, b, watchFlags{values: true, from: cli.Num(from)}, keys, func(m client.Message) error {
+		entry := m.Entry
 		if entry == nil {
 			return nil
 		}
 		if raw {
 			return a.console.Raw(entry.GetValue(), true)
 		}
-		return a.console.Out.Stream(render.From(jsonform.Entry(entry, true)), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
+		return a.console.Out.Stream(render.From(jsonform.MarkedEntry(entry, m.Mark)), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
 			"AUTHOR", "VALUE"),
 			[]render.Cell{{Text: entry.GetKey()}, {Text: cli.Num(entry.GetVersion())}, {Text: cli.Num(entry.GetRev())},
 				{Text: render.Time(entry.GetWallMs())}, {Text: entry.GetAuthor()}, {Text: string(entry.GetValue())}})

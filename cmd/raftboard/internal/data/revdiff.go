@@ -53,6 +53,7 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 		}
 		for _, it := range answer.GetItems() {
 			items, view.Names = append(items, it), append(view.Names, it.GetKey())
+			a.console.WarnOfMark(it.GetAfterMark())
 			after, from := it.GetAfter(), ""
 			if v := it.GetBefore().GetVersion(); v > 0 {
 				from = cli.Num(v)

@@ -50,7 +50,8 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 				patterns = []string{"**"}
 			}
 			shown, lastRev := uint64(0), uint64(0)
-			err := a.watchLoop(ctx, b, f, patterns, func(e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
+			err := a.watchLoop(ctx, b, f, patterns, func(m client.Message) error {
+				e := m.Event
 				if jsonform.IsReceipt(e) && len(f.kinds) == 0 && f.exec == "" && !a.console.Out.Machine() {
 					return nil
 				}
@@ -66,7 +67,7 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 					return errEnough
 				}
 				lastRev = e.GetRev()
-				if err := a.watched(ctx, f, e, entry, gone); err != nil {
+				if err := a.watched(ctx, f, m); err != nil {
 					return err
 				}
 				if shown++; shown == f.count && !f.noFollow {
@@ -123,7 +124,7 @@ func (f *watchFlags) options(patterns []string) (client.WatchOptions, error) {
 
 // watchLoop hands every event, and every entry of a snapshot (with a nil event), to show.
 func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patterns []string,
-	show func(*boardpb.Event, *boardpb.Entry, bool) error) error {
+	show func(client.Message) error) error {
 	opts, err := f.options(patterns)
 	if err != nil {
 		return err
@@ -155,7 +156,8 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 		}
 		switch m.Kind {
 		case client.MessageEvent, client.MessageEntry:
-			err = show(m.Event, m.Entry, m.ValueGone)
+			a.console.WarnOfMark(m.Mark)
+			err = show(m)
 		case client.MessageBookmark:
 			reached = m.Rev
 		case client.MessageSnapshotBegin:
@@ -173,8 +175,9 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 }
 
 // watched prints one event, or runs the command of --exec for it.
-func (a *app) watched(ctx context.Context, f watchFlags, e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
-	o := render.From(jsonform.Watched(e, entry, f.values, gone))
+func (a *app) watched(ctx context.Context, f watchFlags, m client.Message) error {
+	e, entry := m.Event, m.Entry
+	o := render.From(jsonform.Watched(e, entry, m.Mark, f.values, m.ValueGone))
 	if e == nil {
 		e = &boardpb.Event{Rev: entry.GetRev(), WallMs: entry.GetWallMs(), Key: entry.GetKey(), Author: entry.GetAuthor(),
 			Version: entry.GetVersion()}

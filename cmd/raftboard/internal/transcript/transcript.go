@@ -175,6 +175,7 @@ func (a *app) threadsCommand() *cobra.Command {
 			view := render.View{Table: &render.Table{Empty: "no thread was answered",
 				Columns: render.Cols("THREAD", "BY", "REPLIES", "LATEST", "BY", "TIME", "BEGINS")}}
 			for _, t := range page.GetThreads() {
+				a.console.WarnOfMark(t.GetMark())
 				view.Names = append(view.Names, cli.Num(t.GetRoot()))
 				view.Table.Row(cli.Num(t.GetRoot()), t.GetAuthor(), cli.Num(t.GetReplies()), cli.Num(t.GetLatest()), t.GetLatestAuthor(),
 					render.Time(t.GetLatestWallMs()), strconv.Quote(t.GetOpening()))

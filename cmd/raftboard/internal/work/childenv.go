@@ -34,7 +34,7 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, urls *nodeURLs, requi
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", held.Depth()), "RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
 		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
-		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
+		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), warningsEnv(held), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
 	return urls.addTo(held.Context(), append(env, dirs.Env()...)), cleanUp, nil
 }
 
@@ -46,7 +46,7 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease, urls *nodeUR
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", shallowest.Depth()), "RAFTBOARD_BATCH_ITEM="+shallowest.Key(),
 		batchVariable+"="+listAttempts(leases), slotEnv(leases[0]),
 		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
-		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", cli.ReleaseParksVariable+"=false"))
+		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", warningsVariable+"=", cli.ReleaseParksVariable+"=false"))
 }
 
 const slotVariable = "RAFTBOARD_SLOT"

@@ -140,6 +140,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs,
 		show: func(warning string) { a.console.WarnOfLoss("%s", warning) }}
 	defer removeDirs(files.show, dirs)
+	files.warnOfInputs()
 	moving, stopMoving := context.WithCancel(lease.Context())
 	defer stopMoving()
 	defer context.AfterFunc(ctx, stopMoving)()

@@ -17,6 +17,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
@@ -196,6 +197,9 @@ func claimedText(r *boardpb.Result) string {
 		text += "  renewed"
 	}
 	text += steeredText(r) + previousText(r)
+	for _, warning := range marktext.InputWarnings(r.GetInputNotes()) {
+		text += "\nwarning: " + warning
+	}
 	for _, need := range r.GetNeeds() {
 		switch text += "\nneeds: " + need.GetKey(); {
 		case need.GetPurged():

@@ -40,6 +40,7 @@ type itemLine struct {
 	Note          string          `json:"note,omitempty"`
 	EarlierResult string          `json:"earlier_result,omitempty"`
 	EarlierInput  string          `json:"earlier_input,omitempty"`
+	InputWarnings []string        `json:"input_warnings,omitempty"`
 	InDir         string          `json:"in_dir,omitempty"`
 	OutDir        string          `json:"out_dir,omitempty"`
 }
@@ -162,7 +163,8 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, dirs *job.Dir
 	if err != nil {
 		return err
 	}
-	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(),
+	w.filesOf(dirs, lease).warnOfInputs()
+	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(), InputWarnings: inputWarnings(lease),
 		Note: lease.Retried().GetNote(), EarlierResult: lease.Retried().GetResultRef(), EarlierInput: lease.Retried().GetInputRef()}
 	if len(input) > 0 {
 		line.Value = input

@@ -1,0 +1,23 @@
+package work
+
+import (
+	"strings"
+
+	"raftboard/client"
+	"raftboard/internal/format/marktext"
+)
+
+const warningsVariable = "RAFTBOARD_INPUT_WARNINGS"
+
+func inputWarnings(held *client.Lease) []string { return marktext.InputWarnings(held.InputNotes()) }
+
+func warningsEnv(held *client.Lease) string {
+	return warningsVariable + "=" + strings.Join(inputWarnings(held), "\n")
+}
+
+// warnOfInputs puts the warnings on standard error and into the attempt's log.
+func (f jobFiles) warnOfInputs() {
+	for _, warning := range inputWarnings(f.lease) {
+		f.warn("%s: %s", f.lease.Key(), warning)
+	}
+}

@@ -1,0 +1,128 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	restsOnNamed    = 4 // so that a full page of marks fits into an answer
+	inputMarksNamed = 5
+	pageMarkBytes   = 1 << 20
+)
+
+// MarkOf is the mark that travels with a value, or nil. The entry may be nil.
+func MarkOf(b *state.Board, e *boardpb.Entry) *boardpb.Mark {
+	m := b.Mark(e)
+	if len(m.GetRestsOn()) > restsOnNamed {
+		m.RestsOn, m.More = m.RestsOn[:restsOnNamed], true
+	}
+	if m.GetInvalidation() != nil && !b.Scope().Reaches(e.Key) { // the reason may quote the value
+		m.Invalidation = proto.CloneOf(m.Invalidation)
+		m.Invalidation.Reason = ""
+	}
+	return m
+}
+
+// markOfRef is MarkOf for a record that is not loaded yet.
+func markOfRef(b *state.Board, ref string) *boardpb.Mark {
+	if b.Invalidations() == 0 || ref == "" {
+		return nil
+	}
+	return MarkOf(b, b.EntryByRef(ref))
+}
+
+// InputNotes is what the holder of an item must know about the values that it starts from, or nil.
+func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
+	var wrong, unknown []*boardpb.Mark
+	count := 0
+	eachInputMark(b, l, func(m *boardpb.Mark) {
+		list := &wrong
+		if state.MarkUnknown(m) { // it must not crowd out what is known to be wrong
+			list = &unknown
+		}
+		if count++; len(*list) < inputMarksNamed {
+			*list = append(*list, m)
+		}
+	})
+	if count == 0 {
+		return nil
+	}
+	named := min(count, inputMarksNamed)
+	return &boardpb.InputNotes{Marks: append(wrong, unknown...)[:named], MoreMarks: uint64(count - named)}
+}
+
+// eachInputMark visits the marks of an item's input, of the work that earlier attempts left, and of the results of its prerequisites.
+func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
+	if l == nil || b.Invalidations() == 0 {
+		return
+	}
+	visit := func(ref string) {
+		if m := markOfRef(b, ref); m != nil {
+			each(m)
+		}
+	}
+	var own []string
+	if k := b.Key(l.Key); k.Live() {
+		newest := k.Newest()
+		if own = append(own, versionRef(l.Key, cmp.Or(l.PostedVersion, newest.Version))); newest.Generation != l.Generation {
+			own = append(own, refOf(newest))
+		}
+	}
+	own = append(own, l.Retried.GetResultRef())
+	for _, p := range l.Previous {
+		own = append(own, p.PartialRefs...)
+	}
+	for i, ref := range own {
+		if !slices.Contains(own[:i], ref) {
+			visit(ref)
+		}
+	}
+	for keys := donePrerequisites(b, l, ""); len(keys) > 0; keys = donePrerequisites(b, l, keys[len(keys)-1]) {
+		keys = keys[:min(len(keys), filesPageItems)] // the list may have gaps after one page
+		for _, key := range keys {
+			visit(b.Lease(key).ResultRef)
+		}
+	}
+}
+
+// NeedsMarks tells whether the state machine has left the marks of an answer to its node.
+func NeedsMarks(r *boardpb.Result) bool {
+	return r.GetNeedsMarks() || slices.ContainsFunc(r.GetResults(), NeedsMarks)
+}
+
+// AddMarks fills those in. Without a board, the marks say that the validity is not known.
+func AddMarks(b *state.Board, r *boardpb.Result) {
+	for _, inner := range r.Results {
+		AddMarks(b, inner)
+	}
+	if !r.NeedsMarks {
+		return
+	}
+	r.NeedsMarks = false
+	ref := state.Ref{Kind: state.RefKey, Key: r.Key, Number: cmp.Or(r.PostedVersion, r.Version)}.String()
+	unknown := &boardpb.Mark{Ref: ref, More: true}
+	switch isGrant := r.Outcome == boardpb.Outcome_OUTCOME_OK; {
+	case isGrant && b == nil:
+		r.InputNotes = &boardpb.InputNotes{Marks: []*boardpb.Mark{unknown}}
+	case isGrant:
+		r.InputNotes = InputNotes(b, b.Lease(r.Key))
+	case b == nil:
+		r.Mark = unknown
+	default:
+		r.Mark = markOfRef(b, ref)
+	}
+}
+
+// markRoom ends a page early whose marks could make it too large to send.
+type markRoom struct{ bytes int }
+
+func (r *markRoom) isFullAfter(first, second *boardpb.Mark) bool {
+	r.bytes += proto.Size(first) + proto.Size(second)
+	return r.bytes > pageMarkBytes
+}

@@ -1,0 +1,41 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/query"
+)
+
+// marksWait is how long a grant waits for this node to apply it. Its lease is running meanwhile.
+const marksWait = 2 * time.Second
+
+// withMarks adds the marks of the values that an answer shows or names.
+func (s *Service) withMarks(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
+	if !query.NeedsMarks(r) {
+		return r
+	}
+	var b *state.Board
+	if n := s.member.Node.Load(); n != nil {
+		view, err := n.Read(ctx, node.Consistency{Kind: node.AtLeast, Board: c.Board, Rev: newestRev(r), Within: marksWait})
+		if err == nil && view.Board(c.Board) != nil {
+			b = view.Board(c.Board).For(c.Actor)
+		}
+	}
+	r = proto.CloneOf(r) // several held calls may share it
+	query.AddMarks(b, r)
+	return r
+}
+
+func newestRev(r *boardpb.Result) uint64 {
+	rev := r.Rev
+	for _, inner := range r.Results {
+		rev = max(rev, newestRev(inner))
+	}
+	return rev
+}
