@@ -97,7 +97,7 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":             {},
 		"fsm/pb":                   {},
-		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo"},
+		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/attachname"},
 		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},

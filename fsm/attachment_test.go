@@ -66,7 +66,7 @@ func exportedFiles(t *testing.T, b *state.Board) map[string]int {
 	found, listed := map[string]int{}, map[string]int{}
 	err := b.Export(func(r *boardpb.SnapshotRecord) error {
 		for _, a := range slices.Concat(r.GetEntry().GetAttachments(), r.GetSpared().GetAttachments(), r.GetFiring().GetAttachments(),
-			r.GetItemReview().GetOffer().GetAttachments()) {
+			r.GetItemReview().GetOffer().GetAttachments(), r.GetItemReview().GetCarriedFiles(), r.GetItemReview().GetFailed().GetAttachments()) {
 			if found[a.Sha256]++; a.Ticket != "" {
 				return fmt.Errorf("%v has a ticket", r)
 			}

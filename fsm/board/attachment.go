@@ -30,6 +30,18 @@ func attaches[O interface{ GetAttachments() []*boardpb.Attachment }](o O) bool {
 	return len(o.GetAttachments()) > 0
 }
 
+func attachesProgram[O interface{ GetAttachments() []*boardpb.Attachment }](o O) bool {
+	return slices.ContainsFunc(o.GetAttachments(), (*boardpb.Attachment).GetExecutable)
+}
+
+// filesBefore are those that a set may name again without tickets, because its author can read them in the version that it replaces.
+func filesBefore(x *state.Txn, o *boardpb.Set) []*boardpb.Attachment {
+	if !attaches(o) || !x.AtLevel(state.Level5) || !x.Key(o.Key).Live() {
+		return nil
+	}
+	return state.ScopeOf(x.Cluster(), x.Command().Actor).Shown(x.EntryAt(o.Key, x.Key(o.Key).NewestVersion())).GetAttachments()
+}
+
 func checkAttachments(files []*boardpb.Attachment) *boardpb.Result {
 	if why := filelist.Check(files); why != "" {
 		return bad("attachments", "%s", why)
@@ -87,7 +99,7 @@ func roomForFile(s *boardpb.BoardSettings, key string, used, size uint64) *board
 
 func withoutTickets(files []*boardpb.Attachment) (kept []*boardpb.Attachment) {
 	for _, a := range files {
-		kept = append(kept, &boardpb.Attachment{Name: a.Name, Size: a.Size, Sha256: a.Sha256})
+		kept = append(kept, &boardpb.Attachment{Name: a.Name, Size: a.Size, Sha256: a.Sha256, Executable: a.Executable})
 	}
 	return kept
 }

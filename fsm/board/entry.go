@@ -33,18 +33,18 @@ type write struct {
 	checkOnly  bool     // nothing is written, and the answer is nil if it would have been
 
 	files    []*boardpb.Attachment
-	hadFiles []*boardpb.Attachment // of the input that an edit replaces; they need no ticket
+	hadFiles []*boardpb.Attachment // of the version that it replaces; they need no ticket
 	copyOf   *boardpb.Entry        // that input, if only its files change
 }
 
 // constant: the operations on entries.
 var (
 	setOp = keyOp(operation[*boardpb.Set]{role: writers, surface: kvSurface, flags: says, check: checkSet, apply: Set, usesLevel2: (*boardpb.Set).GetKeep,
-		usesLevel4: attaches[*boardpb.Set],
-		keys:       func(o *boardpb.Set) []string { return refKeys(o.Key, o.Fence, o.ForClaim) }})
+		usesLevel4: attaches[*boardpb.Set], usesLevel5: attachesProgram[*boardpb.Set],
+		keys: func(o *boardpb.Set) []string { return refKeys(o.Key, o.Fence, o.ForClaim) }})
 	appendOp = keyOp(operation[*boardpb.Append]{role: writers, surface: kvSurface, flags: says, apply: Append, usesLevel2: (*boardpb.Append).GetKeep,
-		usesLevel4: attaches[*boardpb.Append],
-		keys:       func(o *boardpb.Append) []string { return refKeys(o.Key, o.Fence, o.ForClaim) },
+		usesLevel4: attaches[*boardpb.Append], usesLevel5: attachesProgram[*boardpb.Append],
+		keys: func(o *boardpb.Append) []string { return refKeys(o.Key, o.Fence, o.ForClaim) },
 		check: func(o *boardpb.Append) *boardpb.Result {
 			return checkSet(&boardpb.Set{Key: o.Key, Value: o.Value, Source: o.Source, Summary: o.Summary, ForClaim: o.ForClaim, Fence: o.Fence, Cites: o.Cites,
 				Attachments: o.Attachments})
@@ -81,7 +81,7 @@ func checkSet(o *boardpb.Set) *boardpb.Result {
 // Set stores one value at a version the caller knows (SPEC KV-3). Under a leased
 // namespace the first version posts the item (LS-13), every later one is fenced (LS-6).
 func Set(x *state.Txn, o *boardpb.Set) *boardpb.Result {
-	return put(x, write{key: o.Key, value: o.Value, ifVersion: o.IfVersion, overwrite: o.Overwrite, keep: o.Keep, files: o.Attachments,
+	return put(x, write{key: o.Key, value: o.Value, ifVersion: o.IfVersion, overwrite: o.Overwrite, keep: o.Keep, files: o.Attachments, hadFiles: filesBefore(x, o),
 		generation: o.Generation, source: o.Source, forClaim: o.ForClaim, fence: o.Fence, cites: o.Cites, summary: o.Summary})
 }
 

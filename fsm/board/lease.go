@@ -32,7 +32,7 @@ var (
 			return Reach{Keys: withCited([]string{o.Key, cmp.Or(o.ResultsKey, o.Key)}, o)}
 		},
 		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete, usesLevel4: attaches[*boardpb.Complete],
-		usesLevel3: func(o *boardpb.Complete) bool { return limitsAttempt(o.GetNext()) }})
+		usesLevel3: func(o *boardpb.Complete) bool { return limitsAttempt(o.GetNext()) }, usesLevel5: attachesProgram[*boardpb.Complete]})
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
 		check: func(o *boardpb.Fail) *boardpb.Result {
 			return firstBad(checkRetryAfter(o.RetryAfterMs), checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
@@ -344,7 +344,7 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	if v := x.ItemReview(o.Key); v.GetGeneration() == o.Generation {
 		return offer(x, o, v)
 	} else if v != nil {
-		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes})
+		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes, Failed: v.Failed})
 	}
 	var out *boardpb.Result
 	if resultOf(o) == nil {

@@ -16,7 +16,7 @@ import (
 // constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.
 var (
 	reviewOp = keyOp(operation[*boardpb.Review]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
-		checkWith: checkReview, apply: review})
+		checkWith: checkReview, apply: review, usesLevel5: func(o *boardpb.Review) bool { return len(o.GetFailedFiles())+len(o.GetCarriedFiles()) > 0 }})
 	movePointerOp = newOp(operation[*boardpb.MovePointer]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
 		check: checkMovePointer, apply: movePointer})
 )
@@ -31,12 +31,14 @@ func checkReview(c *boardpb.Command, o *boardpb.Review) *boardpb.Result {
 	switch onlyNotes := o.Step == boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED; {
 	case o.Step < 0 || o.Step > boardpb.ReviewStep_REVIEW_STEP_END:
 		return bad("step", "%d is not known; give begin, resume or end", o.Step)
-	case onlyNotes && len(o.Note) == 0:
+	case onlyNotes && len(o.Note) == 0 && len(o.FailedFiles) == 0:
 		return bad("note", "give a step, a note or both")
 	case !onlyNotes && c.Loop == "":
 		return bad("loop", "a step of a review needs the loop that holds the item")
+	case len(o.CarriedFiles) > 0 && o.Step != boardpb.ReviewStep_REVIEW_STEP_BEGIN:
+		return bad("carried_files", "give them with the step begin")
 	}
-	return checkSmallValue("note", o.Note, limits.MaxReviewNoteBytes)
+	return firstBad(checkSmallValue("note", o.Note, limits.MaxReviewNoteBytes), checkAttachments(o.FailedFiles), checkAttachments(o.CarriedFiles))
 }
 
 func checkMovePointer(o *boardpb.MovePointer) *boardpb.Result {
@@ -64,14 +66,22 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 		return r
 	}
 	old := x.ItemReview(o.Key)
-	v := &boardpb.ItemReview{Key: o.Key, Generation: old.GetGeneration(), Offer: old.GetOffer(), Notes: old.GetNotes()}
+	v := &boardpb.ItemReview{Key: o.Key, Generation: old.GetGeneration(), Offer: old.GetOffer(), Notes: old.GetNotes(),
+		Failed: old.GetFailed(), CarriedFiles: old.GetCarriedFiles()}
+	carried := write{key: o.Key, files: o.CarriedFiles, hadFiles: old.GetCarriedFiles()}
+	if r := cmp.Or(admitFiles(x, &write{key: o.Key, files: o.FailedFiles}), admitFiles(x, &carried)); r != nil {
+		return r
+	}
+	if len(o.FailedFiles) > 0 && o.Generation >= v.Failed.GetGeneration() { // a slow upload must not replace newer files
+		v.Failed = &boardpb.FailedFiles{Generation: o.Generation, Attachments: withoutTickets(o.FailedFiles)}
+	}
 	switch o.Step {
 	case boardpb.ReviewStep_REVIEW_STEP_BEGIN:
-		v.Generation, v.Offer = o.Generation, nil
+		v.Generation, v.Offer, v.CarriedFiles = o.Generation, nil, withoutTickets(o.CarriedFiles)
 	case boardpb.ReviewStep_REVIEW_STEP_RESUME:
 		v.Generation = o.Generation
 	case boardpb.ReviewStep_REVIEW_STEP_END:
-		v.Generation, v.Offer = 0, nil
+		v.Generation, v.Offer, v.CarriedFiles = 0, nil, nil
 	}
 	if len(o.Note) > 0 {
 		v.Notes = slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool { return n.Generation == o.Generation })
@@ -109,7 +119,7 @@ func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb
 
 // offer is the rest of Complete for a lease whose holder reviews its completions.
 func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Result {
-	v = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes}
+	v = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, Failed: v.Failed, CarriedFiles: v.CarriedFiles}
 	x.PutItemReview(v) // the new offer may have the room of the last
 	if resultOf(o) != nil {
 		if r := storeResult(x, o, true); r != nil {

@@ -16,7 +16,8 @@ var (
 	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents})
 	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
 		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
-	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil }})
+	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
+		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
 		check: checkQueueSet, recall: recallTally, reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
 )

@@ -15,7 +15,9 @@ import (
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
 	usesLevel5: func(o *boardpb.WorkBatch) bool {
-		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool { return s.GetRelease().GetIgnoreClaimLimit() })
+		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {
+			return s.GetRelease().GetIgnoreClaimLimit() || attachesProgram(s.GetComplete())
+		})
 	},
 	usesLevel4: func(o *boardpb.WorkBatch) bool {
 		return slices.ContainsFunc(o.GetSteps(), func(step *boardpb.WorkStep) bool { return attaches(step.GetComplete()) })

@@ -28,8 +28,9 @@ type Attachment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // a relative path with slashes; stored by another: show it fenced
 	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
-	Sha256        string                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"` // 64 hex digits in lower case
-	Ticket        string                 `protobuf:"bytes,4,opt,name=ticket,proto3" json:"ticket,omitempty"` // from an upload, as proof that the writer has the content. No record of a board keeps it
+	Sha256        string                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"`          // 64 hex digits in lower case
+	Ticket        string                 `protobuf:"bytes,4,opt,name=ticket,proto3" json:"ticket,omitempty"`          // from an upload, as proof that the writer has the content. No record of a board keeps it
+	Executable    bool                   `protobuf:"varint,5,opt,name=executable,proto3" json:"executable,omitempty"` // a download sets the executable bit (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -90,6 +91,13 @@ func (x *Attachment) GetTicket() string {
 		return x.Ticket
 	}
 	return ""
+}
+
+func (x *Attachment) GetExecutable() bool {
+	if x != nil {
+		return x.Executable
+	}
+	return false
 }
 
 type AttachmentList struct {
@@ -567,13 +575,16 @@ var File_fsm_pb_attachments_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\n" +
-	"\x18fsm/pb/attachments.proto\x12\x12raftboard.board.v1\"d\n" +
+	"\x18fsm/pb/attachments.proto\x12\x12raftboard.board.v1\"\x84\x01\n" +
 	"\n" +
 	"Attachment\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size\x12\x16\n" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\x12\x16\n" +
-	"\x06ticket\x18\x04 \x01(\tR\x06ticket\"R\n" +
+	"\x06ticket\x18\x04 \x01(\tR\x06ticket\x12\x1e\n" +
+	"\n" +
+	"executable\x18\x05 \x01(\bR\n" +
+	"executable\"R\n" +
 	"\x0eAttachmentList\x12@\n" +
 	"\vattachments\x18\x01 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xa9\x01\n" +
 	"\vUploadBegin\x12\x0e\n" +

@@ -78,11 +78,14 @@ func (ReviewStep) EnumDescriptor() ([]byte, []int) {
 // Review lets the holder of an item judge a completion that another process sends under its lease. Such a completion
 // is checked as usual and answered ok, with the field "offered". The item stays held, and no key is written.
 type Review struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Step          ReviewStep             `protobuf:"varint,3,opt,name=step,proto3,enum=raftboard.board.v1.ReviewStep" json:"step,omitempty"`
-	Note          []byte                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"` // a JSON document of at most 16 KiB, which replaces the attempt's note; empty: that stays
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Step       ReviewStep             `protobuf:"varint,3,opt,name=step,proto3,enum=raftboard.board.v1.ReviewStep" json:"step,omitempty"`
+	Note       []byte                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"` // a JSON document of at most 16 KiB, which replaces the attempt's note; empty: that stays
+	// Feature level 5.
+	FailedFiles   []*Attachment `protobuf:"bytes,5,rep,name=failed_files,json=failedFiles,proto3" json:"failed_files,omitempty"`    // what this attempt left when it failed. They replace those of an earlier attempt
+	CarriedFiles  []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"` // with begin: the files of earlier work, which stay until the next begin or the end
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -145,13 +148,30 @@ func (x *Review) GetNote() []byte {
 	return nil
 }
 
+func (x *Review) GetFailedFiles() []*Attachment {
+	if x != nil {
+		return x.FailedFiles
+	}
+	return nil
+}
+
+func (x *Review) GetCarriedFiles() []*Attachment {
+	if x != nil {
+		return x.CarriedFiles
+	}
+	return nil
+}
+
 // ItemReview is the record of an item's reviews. It stays as long as the item does.
 type ItemReview struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the lease whose completions are offers; 0: none
-	Offer         *Offer                 `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`            // the last one
-	Notes         []*ReviewNote          `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`            // the newest attempt first, and only of those that the item lists
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the lease whose completions are offers; 0: none
+	Offer      *Offer                 `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`            // the last one
+	Notes      []*ReviewNote          `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`            // the newest attempt first, and only of those that the item lists
+	// Feature level 5.
+	Failed        *FailedFiles  `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`
+	CarriedFiles  []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"` // a read adds their tickets for the holder of the item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -214,6 +234,73 @@ func (x *ItemReview) GetNotes() []*ReviewNote {
 	return nil
 }
 
+func (x *ItemReview) GetFailed() *FailedFiles {
+	if x != nil {
+		return x.Failed
+	}
+	return nil
+}
+
+func (x *ItemReview) GetCarriedFiles() []*Attachment {
+	if x != nil {
+		return x.CarriedFiles
+	}
+	return nil
+}
+
+// FailedFiles are those of the last failed attempt that stored any. Their ref is KEY@failed.
+type FailedFiles struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	Attachments   []*Attachment          `protobuf:"bytes,2,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailedFiles) Reset() {
+	*x = FailedFiles{}
+	mi := &file_fsm_pb_offers_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailedFiles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailedFiles) ProtoMessage() {}
+
+func (x *FailedFiles) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_offers_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailedFiles.ProtoReflect.Descriptor instead.
+func (*FailedFiles) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *FailedFiles) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *FailedFiles) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
 // Offer is a completion that has not counted yet.
 type Offer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -228,7 +315,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_fsm_pb_offers_proto_msgTypes[2]
+	mi := &file_fsm_pb_offers_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -240,7 +327,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_offers_proto_msgTypes[2]
+	mi := &file_fsm_pb_offers_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -253,7 +340,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Offer) GetWorker() string {
@@ -302,7 +389,7 @@ type ReviewNote struct {
 
 func (x *ReviewNote) Reset() {
 	*x = ReviewNote{}
-	mi := &file_fsm_pb_offers_proto_msgTypes[3]
+	mi := &file_fsm_pb_offers_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +401,7 @@ func (x *ReviewNote) String() string {
 func (*ReviewNote) ProtoMessage() {}
 
 func (x *ReviewNote) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_offers_proto_msgTypes[3]
+	mi := &file_fsm_pb_offers_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +414,7 @@ func (x *ReviewNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReviewNote.ProtoReflect.Descriptor instead.
 func (*ReviewNote) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ReviewNote) GetGeneration() uint64 {
@@ -364,7 +451,7 @@ type MovePointer struct {
 
 func (x *MovePointer) Reset() {
 	*x = MovePointer{}
-	mi := &file_fsm_pb_offers_proto_msgTypes[4]
+	mi := &file_fsm_pb_offers_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -376,7 +463,7 @@ func (x *MovePointer) String() string {
 func (*MovePointer) ProtoMessage() {}
 
 func (x *MovePointer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_offers_proto_msgTypes[4]
+	mi := &file_fsm_pb_offers_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -389,7 +476,7 @@ func (x *MovePointer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovePointer.ProtoReflect.Descriptor instead.
 func (*MovePointer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *MovePointer) GetName() string {
@@ -426,7 +513,7 @@ type Pointer struct {
 
 func (x *Pointer) Reset() {
 	*x = Pointer{}
-	mi := &file_fsm_pb_offers_proto_msgTypes[5]
+	mi := &file_fsm_pb_offers_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -438,7 +525,7 @@ func (x *Pointer) String() string {
 func (*Pointer) ProtoMessage() {}
 
 func (x *Pointer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_offers_proto_msgTypes[5]
+	mi := &file_fsm_pb_offers_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -451,7 +538,7 @@ func (x *Pointer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pointer.ProtoReflect.Descriptor instead.
 func (*Pointer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_offers_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Pointer) GetName() string {
@@ -486,14 +573,16 @@ var File_fsm_pb_offers_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_offers_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/pb/offers.proto\x12\x12raftboard.board.v1\x1a\x18fsm/pb/attachments.proto\"\x82\x01\n" +
+	"\x13fsm/pb/offers.proto\x12\x12raftboard.board.v1\x1a\x18fsm/pb/attachments.proto\"\x8a\x02\n" +
 	"\x06Review\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x122\n" +
 	"\x04step\x18\x03 \x01(\x0e2\x1e.raftboard.board.v1.ReviewStepR\x04step\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\fR\x04note\"\xa5\x01\n" +
+	"\x04note\x18\x04 \x01(\fR\x04note\x12A\n" +
+	"\ffailed_files\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vfailedFiles\x12C\n" +
+	"\rcarried_files\x18\x06 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\fcarriedFiles\"\xa3\x02\n" +
 	"\n" +
 	"ItemReview\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -501,7 +590,14 @@ const file_fsm_pb_offers_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12/\n" +
 	"\x05offer\x18\x03 \x01(\v2\x19.raftboard.board.v1.OfferR\x05offer\x124\n" +
-	"\x05notes\x18\x04 \x03(\v2\x1e.raftboard.board.v1.ReviewNoteR\x05notes\"\xc0\x01\n" +
+	"\x05notes\x18\x04 \x03(\v2\x1e.raftboard.board.v1.ReviewNoteR\x05notes\x127\n" +
+	"\x06failed\x18\x05 \x01(\v2\x1f.raftboard.board.v1.FailedFilesR\x06failed\x12C\n" +
+	"\rcarried_files\x18\x06 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\fcarriedFiles\"o\n" +
+	"\vFailedFiles\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x01 \x01(\x04R\n" +
+	"generation\x12@\n" +
+	"\vattachments\x18\x02 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xc0\x01\n" +
 	"\x05Offer\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x1b\n" +
 	"\x06result\x18\x02 \x01(\fH\x00R\x06result\x88\x01\x01\x12\x1f\n" +
@@ -546,27 +642,33 @@ func file_fsm_pb_offers_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_offers_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_offers_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_fsm_pb_offers_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_fsm_pb_offers_proto_goTypes = []any{
 	(ReviewStep)(0),     // 0: raftboard.board.v1.ReviewStep
 	(*Review)(nil),      // 1: raftboard.board.v1.Review
 	(*ItemReview)(nil),  // 2: raftboard.board.v1.ItemReview
-	(*Offer)(nil),       // 3: raftboard.board.v1.Offer
-	(*ReviewNote)(nil),  // 4: raftboard.board.v1.ReviewNote
-	(*MovePointer)(nil), // 5: raftboard.board.v1.MovePointer
-	(*Pointer)(nil),     // 6: raftboard.board.v1.Pointer
-	(*Attachment)(nil),  // 7: raftboard.board.v1.Attachment
+	(*FailedFiles)(nil), // 3: raftboard.board.v1.FailedFiles
+	(*Offer)(nil),       // 4: raftboard.board.v1.Offer
+	(*ReviewNote)(nil),  // 5: raftboard.board.v1.ReviewNote
+	(*MovePointer)(nil), // 6: raftboard.board.v1.MovePointer
+	(*Pointer)(nil),     // 7: raftboard.board.v1.Pointer
+	(*Attachment)(nil),  // 8: raftboard.board.v1.Attachment
 }
 var file_fsm_pb_offers_proto_depIdxs = []int32{
 	0, // 0: raftboard.board.v1.Review.step:type_name -> raftboard.board.v1.ReviewStep
-	3, // 1: raftboard.board.v1.ItemReview.offer:type_name -> raftboard.board.v1.Offer
-	4, // 2: raftboard.board.v1.ItemReview.notes:type_name -> raftboard.board.v1.ReviewNote
-	7, // 3: raftboard.board.v1.Offer.attachments:type_name -> raftboard.board.v1.Attachment
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8, // 1: raftboard.board.v1.Review.failed_files:type_name -> raftboard.board.v1.Attachment
+	8, // 2: raftboard.board.v1.Review.carried_files:type_name -> raftboard.board.v1.Attachment
+	4, // 3: raftboard.board.v1.ItemReview.offer:type_name -> raftboard.board.v1.Offer
+	5, // 4: raftboard.board.v1.ItemReview.notes:type_name -> raftboard.board.v1.ReviewNote
+	3, // 5: raftboard.board.v1.ItemReview.failed:type_name -> raftboard.board.v1.FailedFiles
+	8, // 6: raftboard.board.v1.ItemReview.carried_files:type_name -> raftboard.board.v1.Attachment
+	8, // 7: raftboard.board.v1.FailedFiles.attachments:type_name -> raftboard.board.v1.Attachment
+	8, // 8: raftboard.board.v1.Offer.attachments:type_name -> raftboard.board.v1.Attachment
+	9, // [9:9] is the sub-list for method output_type
+	9, // [9:9] is the sub-list for method input_type
+	9, // [9:9] is the sub-list for extension type_name
+	9, // [9:9] is the sub-list for extension extendee
+	0, // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_offers_proto_init() }
@@ -575,14 +677,14 @@ func file_fsm_pb_offers_proto_init() {
 		return
 	}
 	file_fsm_pb_attachments_proto_init()
-	file_fsm_pb_offers_proto_msgTypes[2].OneofWrappers = []any{}
+	file_fsm_pb_offers_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_offers_proto_rawDesc), len(file_fsm_pb_offers_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

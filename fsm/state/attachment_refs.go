@@ -7,6 +7,7 @@ import (
 
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/attachname"
 )
 
 // A board counts its references to each content. The counts are derived from its records, so a fork, a restore and
@@ -64,6 +65,10 @@ func (p *packed) attachments() []*boardpb.Attachment {
 
 func offeredFiles(v *boardpb.ItemReview) []*boardpb.Attachment { return v.GetOffer().GetAttachments() }
 
+func reviewFiles(v *boardpb.ItemReview) []*boardpb.Attachment {
+	return slices.Concat(offeredFiles(v), v.GetCarriedFiles(), v.GetFailed().GetAttachments())
+}
+
 func editedFiles(f *boardpb.FollowUp) []*boardpb.Attachment {
 	return f.GetCommand().GetEditItems().GetAttachments().GetAttachments()
 }
@@ -86,7 +91,7 @@ func (b *board) recountReferences() {
 	b.references = totals{}
 	referAll(b, sparedTable, (*boardpb.Entry).GetAttachments)
 	referAll(b, firingTable, (*boardpb.Firing).GetAttachments)
-	referAll(b, reviewTable, offeredFiles)
+	referAll(b, reviewTable, reviewFiles)
 	referAll(b, followUpTable, editedFiles)
 }
 
@@ -127,7 +132,9 @@ func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 		}
 		_ = b.HasAttachments() && entryTable.all(b.published, history) && sparedTable.all(b.published, version) &&
 			firingTable.all(b.published, func(f *boardpb.Firing) bool { return all(f.Ref, f.Attachments) }) &&
-			reviewTable.all(b.published, func(v *boardpb.ItemReview) bool { return all(v.Key, offeredFiles(v)) }) &&
+			reviewTable.all(b.published, func(v *boardpb.ItemReview) bool {
+				return all(v.Key, offeredFiles(v)) && all(v.Key, v.CarriedFiles) && all(v.Key+attachname.Failed, v.Failed.GetAttachments())
+			}) &&
 			followUpTable.all(b.published, func(f *boardpb.FollowUp) bool {
 				return all(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))
 			})

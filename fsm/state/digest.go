@@ -153,6 +153,11 @@ func (e *encoder) writeEntry(board string, v *boardpb.Entry) {
 		e.str(a.Sha256)
 		e.str(a.Ticket) // only a forged import has one, and is refused for it
 	}
+	for i, a := range v.Attachments { // behind the list, where no name can be taken for the field's number
+		if a.Executable {
+			e.added(24, uint64(i+1))
+		}
+	}
 }
 
 func (e *encoder) lease(board string, v *boardpb.Lease) Sum {

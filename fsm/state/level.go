@@ -143,7 +143,12 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 }
 
 // constant: the same for feature level 5.
-var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{}
+var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"Attachment":  5,
+	"ItemReview":  5,
+	"Review":      5,
+	"FailedFiles": 1,
+}
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {

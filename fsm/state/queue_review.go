@@ -33,7 +33,7 @@ func reviewMemory(v *boardpb.ItemReview) int {
 	if v == nil {
 		return 0
 	}
-	bytes := len(v.Key)
+	bytes := len(v.Key) + filelist.Bytes(v.CarriedFiles) + filelist.Bytes(v.Failed.GetAttachments())
 	if o := v.Offer; o != nil {
 		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey) + filelist.Bytes(o.Attachments)
 		for _, ref := range o.Cites {
@@ -63,7 +63,7 @@ func (x *Txn) ReviewGrowth() int {
 
 func (x *Txn) commitReviews(at uint64) {
 	x.b.reviewBytes += stagedMemory(x, reviewTable, reviewMemory)
-	referStaged(x, reviewTable, offeredFiles)
+	referStaged(x, reviewTable, reviewFiles)
 	commitPlain(x, at, reviewTable, (*encoder).itemReview)
 }
 
@@ -106,7 +106,10 @@ func (b *Board) ItemReviews(from string, each func(*boardpb.ItemReview) bool) {
 
 // PutItemReview stages the record of an item's reviews, or drops it if it says nothing.
 func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
-	if v.Key = strings.Clone(v.Key); v.Generation > 0 || v.Offer != nil || len(v.Notes) > 0 {
+	if v.Key = strings.Clone(v.Key); v.Generation > 0 || v.Offer != nil || len(v.Notes) > 0 || v.Failed != nil {
+		if v.Failed != nil && v.Failed != x.ItemReview(v.Key).GetFailed() {
+			x.noteAttached(v.Failed.Attachments)
+		}
 		reviewTable.put(x, v.Key, v, false)
 	} else if x.ItemReview(v.Key) != nil {
 		reviewTable.put(x, v.Key, nil, true)
@@ -125,7 +128,7 @@ func (x *Txn) trimReview(v *boardpb.ItemReview, l *boardpb.Lease, gone bool) {
 	if gone {
 		reviewTable.put(x, v.Key, nil, true)
 	} else if notes := listedNotes(v, l, l.Generation); len(notes) < len(v.Notes) {
-		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Offer: v.Offer, Notes: notes})
+		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Offer: v.Offer, Notes: notes, Failed: v.Failed, CarriedFiles: v.CarriedFiles})
 	}
 }
 
@@ -160,8 +163,11 @@ func (f *forking) reviews() {
 		if stored, _ := leaseTable.in(f.then.published).get(v.Key, f.then.at); stored.now.Rev <= f.then.Rev() {
 			return f.carry("item_review", v, 0)
 		}
-		notes := listedNotes(v, f.b.lease(v.Key), 0)
-		return len(notes) == 0 || f.carry("item_review", &boardpb.ItemReview{Key: v.Key, Notes: notes}, 0)
+		past := &boardpb.ItemReview{Key: v.Key, Notes: listedNotes(v, f.b.lease(v.Key), 0)}
+		if listsAttempt(f.b.lease(v.Key), v.Failed.GetGeneration()) {
+			past.Failed = v.Failed
+		}
+		return len(past.Notes) == 0 && past.Failed == nil || f.carry("item_review", past, 0)
 	})
 }
 
@@ -175,6 +181,7 @@ func (s *soundness) reviews() {
 		v, l := r.newest(), s.b.lease(key)
 		sound := l != nil && v.Generation <= l.Generation && len(listedNotes(v, l, l.Generation)) == len(v.Notes) &&
 			len(v.Offer.GetResult()) <= MaxValueBytes && len(v.Offer.GetCites()) <= MaxCites && areSoundFiles(offeredFiles(v)) &&
+			areSoundFiles(v.CarriedFiles) && areSoundFiles(v.Failed.GetAttachments()) && v.Failed.GetGeneration() <= l.Generation &&
 			(v.Offer.GetResultsKey() == "" || CheckKey(v.Offer.ResultsKey) == "")
 		for i, n := range v.Notes {
 			sound = sound && (i == 0 || n.Generation < v.Notes[i-1].Generation) &&

@@ -129,6 +129,9 @@ func (r *reader) entry(e *boardpb.Entry) {
 		for n := r.count(); n > 0 && !r.failed; n-- {
 			e.Attachments = append(e.Attachments, &boardpb.Attachment{Name: r.str(), Size: r.u64(), Sha256: r.str(), Ticket: r.str()})
 		}
+		for n := r.added(24); n > 0 && n <= uint64(len(e.Attachments)); n = r.added(24) {
+			e.Attachments[n-1].Executable = true
+		}
 	}
 }
 

@@ -164,15 +164,16 @@ func (x *UploadStart) GetLength() uint64 {
 }
 
 type UploadResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Failure       *pb.Result             `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`
-	Accepted      bool                   `protobuf:"varint,2,opt,name=accepted,proto3" json:"accepted,omitempty"`    // the fields below are set. The data begins at the first such response's stored
-	Stored        uint64                 `protobuf:"varint,3,opt,name=stored,proto3" json:"stored,omitempty"`        // so many bytes of the file are durable,
-	Resume        string                 `protobuf:"bytes,4,opt,name=resume,proto3" json:"resume,omitempty"`         // and this continues behind them
-	Received      uint64                 `protobuf:"varint,5,opt,name=received,proto3" json:"received,omitempty"`    // so many have reached the node
-	Attachment    *pb.Attachment         `protobuf:"bytes,6,opt,name=attachment,proto3" json:"attachment,omitempty"` // in the last response, if the file is whole
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Failure         *pb.Result             `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`
+	Accepted        bool                   `protobuf:"varint,2,opt,name=accepted,proto3" json:"accepted,omitempty"`                                      // the fields below are set. The data begins at the first such response's stored
+	Stored          uint64                 `protobuf:"varint,3,opt,name=stored,proto3" json:"stored,omitempty"`                                          // so many bytes of the file are durable,
+	Resume          string                 `protobuf:"bytes,4,opt,name=resume,proto3" json:"resume,omitempty"`                                           // and this continues behind them
+	Received        uint64                 `protobuf:"varint,5,opt,name=received,proto3" json:"received,omitempty"`                                      // so many have reached the node
+	Attachment      *pb.Attachment         `protobuf:"bytes,6,opt,name=attachment,proto3" json:"attachment,omitempty"`                                   // in the last response, if the file is whole
+	TakesExecutable bool                   `protobuf:"varint,7,opt,name=takes_executable,json=takesExecutable,proto3" json:"takes_executable,omitempty"` // the cluster's feature level lets a write mark the file as executable
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UploadResponse) Reset() {
@@ -245,6 +246,13 @@ func (x *UploadResponse) GetAttachment() *pb.Attachment {
 		return x.Attachment
 	}
 	return nil
+}
+
+func (x *UploadResponse) GetTakesExecutable() bool {
+	if x != nil {
+		return x.TakesExecutable
+	}
+	return false
 }
 
 type DownloadRequest struct {
@@ -402,7 +410,7 @@ func (x *DownloadResponse) GetData() []byte {
 // AttachmentsQuery asks for the files of a version, or for those that an item's job gets.
 type AttachmentsQuery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Ref   string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"` // key@version, or a key for its newest version. The answer has exactly one row
+	Ref   string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"` // key@version, key@failed, or a key for its newest version. The answer has exactly one row
 	// Instead of ref: a row for the input of this item, and one for the result of each done item that it needs or comes
 	// after. Rows without files are left out.
 	Item          string `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"`
@@ -936,7 +944,7 @@ const file_transport_pb_attachments_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x16\n" +
 	"\x06resume\x18\x05 \x01(\tR\x06resume\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\x04R\x06length\"\xee\x01\n" +
+	"\x06length\x18\x06 \x01(\x04R\x06length\"\x99\x02\n" +
 	"\x0eUploadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x1a\n" +
 	"\baccepted\x18\x02 \x01(\bR\baccepted\x12\x16\n" +
@@ -945,7 +953,8 @@ const file_transport_pb_attachments_proto_rawDesc = "" +
 	"\breceived\x18\x05 \x01(\x04R\breceived\x12>\n" +
 	"\n" +
 	"attachment\x18\x06 \x01(\v2\x1e.raftboard.board.v1.AttachmentR\n" +
-	"attachment\"\x9f\x01\n" +
+	"attachment\x12)\n" +
+	"\x10takes_executable\x18\a \x01(\bR\x0ftakesExecutable\"\x9f\x01\n" +
 	"\x0fDownloadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12\x10\n" +

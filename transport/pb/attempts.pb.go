@@ -309,6 +309,7 @@ type AttemptRow struct {
 	LogGone        bool                   `protobuf:"varint,17,opt,name=log_gone,json=logGone,proto3" json:"log_gone,omitempty"`                        // if it had a log, the board has dropped that
 	Rejected       bool                   `protobuf:"varint,18,opt,name=rejected,proto3" json:"rejected,omitempty"`                                     // a hook has rejected a part of its log
 	SharesKey      string                 `protobuf:"bytes,19,opt,name=shares_key,json=sharesKey,proto3" json:"shares_key,omitempty"`                   // its log is that of this item's batch, and is left out if the caller may not read that item
+	FailedFiles    uint32                 `protobuf:"varint,20,opt,name=failed_files,json=failedFiles,proto3" json:"failed_files,omitempty"`            // so many files of this attempt are stored as KEY@failed
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -474,6 +475,13 @@ func (x *AttemptRow) GetSharesKey() string {
 		return x.SharesKey
 	}
 	return ""
+}
+
+func (x *AttemptRow) GetFailedFiles() uint32 {
+	if x != nil {
+		return x.FailedFiles
+	}
+	return 0
 }
 
 // ProcessRow is one process that has loops open under a name.
@@ -761,7 +769,7 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x18\n" +
 	"\adropped\x18\x02 \x01(\x04R\adropped\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data\"\x9a\x05\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"\xbd\x05\n" +
 	"\n" +
 	"AttemptRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -786,7 +794,8 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\blog_gone\x18\x11 \x01(\bR\alogGone\x12\x1a\n" +
 	"\brejected\x18\x12 \x01(\bR\brejected\x12\x1d\n" +
 	"\n" +
-	"shares_key\x18\x13 \x01(\tR\tsharesKeyB\v\n" +
+	"shares_key\x18\x13 \x01(\tR\tsharesKey\x12!\n" +
+	"\ffailed_files\x18\x14 \x01(\rR\vfailedFilesB\v\n" +
 	"\t_quiet_ms\"\xe5\x01\n" +
 	"\n" +
 	"ProcessRow\x125\n" +

@@ -12,6 +12,8 @@ const (
 	MaxFiles = 1000
 	// NeedsDir is where a job finds the files of its prerequisites, beside its own.
 	NeedsDir = "needs"
+	// Failed follows the key of an item in the ref of the files that its last failed attempt left.
+	Failed = "@failed"
 	// HashDigits is the length of a SHA-256 in hex.
 	HashDigits = 64
 

@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attachname"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
@@ -43,6 +44,13 @@ func readAttachments(b *state.Board, q *wirepb.AttachmentsQuery, answer *wirepb.
 		return nil
 	case q.Item != "":
 		return refusal.New(boardpb.Code_CODE_NOT_FOUND, q.Item+" is not an item on this board", "check its key, or ask for the files of a key with ref")
+	case q.Ref == keyOfFiles(q)+attachname.Failed:
+		row := &wirepb.AttachmentsRow{Ref: q.Ref, Attachments: b.ItemReview(keyOfFiles(q)).GetFailed().GetAttachments()}
+		if len(row.Attachments) == 0 {
+			return refusal.New(boardpb.Code_CODE_NOT_FOUND, "no failed attempt at "+keyOfFiles(q)+" has stored files", "a worker stores them only with --keep-failed")
+		}
+		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: &wirepb.AttachmentsAnswer{Rows: []*wirepb.AttachmentsRow{row}}}
+		return nil
 	case why != "":
 		return refusal.BadField("ref", fmt.Sprintf("ref %+q: %s", refusal.Clip(q.Ref, 80), why), "give a key, or key@version")
 	case ref.Number > 0:

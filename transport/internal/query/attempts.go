@@ -36,6 +36,9 @@ func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *w
 		Progress: oneLine([]byte(cmp.Or(own.Progress, log.GetProgress())), boardpb.MaxProgressBytes), ProgressWallMs: cmp.Or(own.ProgressWallMs, log.GetProgressWallMs()),
 		PrintedBytes: log.GetStdoutBytes() + log.GetStderrBytes(), StdoutIsResult: log.GetStdoutIsResult(), Rejected: own.Rejected || log.GetRejected(),
 		LastLine: lastLine(log.GetOutput()), LogGone: a.LogGone || log == nil && mayReadKey(b, actor, own.SharesKey) == nil}
+	if failed := b.ItemReview(own.Key).GetFailed(); failed.GetGeneration() == own.Generation {
+		row.FailedFiles = uint32(len(failed.GetAttachments()))
+	}
 	if own.BeganWallMs > 0 {
 		row.RanMs = max(0, cmp.Or(a.Grant.EndedWallMs, nowMs(b))-own.BeganWallMs)
 	}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -28,9 +29,9 @@ func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, ans
 	if o != nil && (!q.WithResult || !state.ScopeOf(b.Cluster(), actor).Reaches(cmp.Or(o.ResultsKey, q.Key))) {
 		out.Review = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes,
 			Offer: &boardpb.Offer{Worker: o.Worker, ResultsKey: o.ResultsKey, Cites: o.Cites}}
-	} else if l := out.Lease; len(o.GetAttachments()) > 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == state.Principal(actor) {
+	} else if l := out.Lease; len(o.GetAttachments())+len(v.GetCarriedFiles()) > 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == state.Principal(actor) {
 		out.Review = proto.CloneOf(v) // its holder attaches them when it lands the result
-		for _, a := range out.Review.Offer.Attachments {
+		for _, a := range slices.Concat(out.Review.Offer.GetAttachments(), out.Review.CarriedFiles) {
 			a.Ticket = b.StoredFile(a.Sha256).GetTicket()
 		}
 	}

@@ -110,7 +110,8 @@ func (a *app) checkRestored(ctx context.Context, boards []string) error {
 type references map[string]uint64
 
 func (refs references) take(r *boardpb.SnapshotRecord) error {
-	for _, f := range slices.Concat(r.GetEntry().GetAttachments(), r.GetFiring().GetAttachments(), r.GetItemReview().GetOffer().GetAttachments()) {
+	for _, f := range slices.Concat(r.GetEntry().GetAttachments(), r.GetFiring().GetAttachments(), r.GetItemReview().GetOffer().GetAttachments(),
+		r.GetItemReview().GetCarriedFiles(), r.GetItemReview().GetFailed().GetAttachments()) {
 		refs[f.Sha256] = f.Size
 	}
 	return nil
