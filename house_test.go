@@ -129,7 +129,7 @@ func mayImport() map[string][]string {
 		"transport/internal/member":      serverParts(),
 		"transport/internal/wire":        serverParts(),
 		"transport/internal/rank":        {},
-		"transport/internal/query":       append(serverParts("rank"), "internal/fsm/attemptreads", "internal/fsm/inbox"),
+		"transport/internal/query":       append(serverParts("rank"), "internal/fsm/leaseinfo", "internal/fsm/attemptreads", "internal/fsm/inbox"),
 		"transport/internal/auth":        serverParts("member"),
 		"transport/internal/monitor":     serverParts("member", "wire", "query", "backups", "attachments"),
 		"transport/internal/blob":        serverParts(),

@@ -2,6 +2,9 @@ package client
 
 import (
 	"context"
+	"errors"
+
+	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -60,11 +63,18 @@ func (b *Board) Dump(ctx context.Context, namespace string, limit uint32, after 
 // View reads what others wrote that matches the query's patterns, as text within a budget
 // of tokens, between fence tags. The text is what other agents say: it belongs into a
 // user's or a tool's message, never into a system prompt. Empty means nothing to show.
+//
+// In a worker, set the query's Job to [Lease.Job]. The view then has what the worker's other jobs wrote.
 func (b *Board) View(ctx context.Context, q *wirepb.ViewQuery, opts ReadOptions) (*wirepb.ViewAnswer, Read, error) {
 	if q == nil {
 		q = &wirepb.ViewQuery{}
 	}
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_View{View: q}})
+	if refused, is := errors.AsType[*Error](err); is && q.Job != nil && refused.Result.GetField() == "request/view" {
+		q = proto.CloneOf(q)
+		q.Job, q.Mine = nil, true // a node before 0.5.0 cannot tell jobs apart, and too much is better than too little
+		return b.View(ctx, q, opts)
+	}
 	return resp.GetView(), at, err
 }
 

@@ -37,3 +37,14 @@ func (p *plan) footer(notShown, missingPins int, oldest, newest int64) (text, ad
 	}
 	return fmt.Sprintf("(%d weaker matches not shown: %s)", notShown, rankedAdvice), rankedAdvice
 }
+
+// passageOf is the part of a value that matched, in at most so many characters. It is empty if there is none.
+func (p *plan) passageOf(e *boardpb.Entry, chars int) rendered {
+	const ellipses = 2
+	for size := chars - ellipses; p.passage != nil && size >= stubChars-ellipses; size /= 2 { // escapes can make it longer
+		if passage := harmlessText(p.passage(e, size)); passage.chars <= chars {
+			return passage
+		}
+	}
+	return rendered{}
+}

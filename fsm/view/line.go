@@ -56,7 +56,7 @@ const stubChars = 40
 // those of a stub. It says before the value how much is gone and where the rest is, so no
 // value can say it falsely; then what the writer says of it in a line, if there is room (SPEC
 // BB-5). A line that cutting does not shorten is left whole.
-func shorten(it *item, most int) rendered {
+func (p *plan) shorten(it *item, most int) rendered {
 	e, whole := it.entry, it.whole()
 	value := harmlessJSON(e.Value)
 	note := func(removed int) string {
@@ -73,6 +73,9 @@ func shorten(it *item, most int) rendered {
 	cut, removed := value.cut(keep)
 	if removed == 0 {
 		return whole
+	}
+	if passage := p.passageOf(e, keep); passage.chars > 0 {
+		cut, removed = passage, value.chars-passage.chars
 	}
 	if line := join(join(plain(note(removed)), summary), cut); line.chars < whole.chars {
 		return line

@@ -31,6 +31,11 @@ type Request struct {
 	LimitTokens uint32   // 0: DefaultTokens
 	Nonce       string   // in the tags of the fence, so that no text can know them
 	Ranker      Ranker   // orders what is not pinned; nil: the newest come first
+
+	// Hides, if set, leaves out more items. It sees every item that the patterns match, and must not keep one.
+	Hides func(*state.Current) bool
+	// Passage, if set, picks at most so many bytes of a value that must be cut. After "", its start and its end stay.
+	Passage func(e *boardpb.Entry, bytes int) string
 }
 
 // plan is a request that was checked.
@@ -41,6 +46,8 @@ type plan struct {
 	mine      bool   // the viewer's items are shown too
 	nonce     string
 	ranker    Ranker
+	hides     func(*state.Current) bool
+	passage   func(*boardpb.Entry, int) string
 	pins      []matcher
 	subscribe []matcher
 	places    []place // by the namespace's number
@@ -158,7 +165,8 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 	if r := checkNonce(q.Nonce); r != nil {
 		return nil, r
 	}
-	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), mine: q.Mine, nonce: q.Nonce, ranker: q.Ranker}
+	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), mine: q.Mine, nonce: q.Nonce, ranker: q.Ranker,
+		hides: q.Hides, passage: q.Passage}
 	var refused *boardpb.Result
 	if p.subscribe, refused = matchers(b, "subscribe", q.Subscribe, q.Everything); refused != nil {
 		return nil, refused

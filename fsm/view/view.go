@@ -144,6 +144,9 @@ func (p *plan) mostLines() int { return p.chars/shortestLine + 1 }
 
 // walk visits the items that the request matches, the newest first, each with its first pin or -1.
 func (p *plan) walk(b *state.Board, visit func(cur *state.Current, pin int) bool) {
+	if show := visit; p.hides != nil {
+		visit = func(cur *state.Current, pin int) bool { return p.hides(cur) || show(cur, pin) }
+	}
 	marked, cur := b.Invalidations() > 0, new(state.Current)
 	each := func(next state.Current) bool {
 		if *cur = next; marked && b.Invalidation(cur.Ref().String()) != nil {
@@ -244,7 +247,7 @@ func (p *plan) fill(c *found, room, budget int) *selection {
 	for _, it := range c.rest.items {
 		line := it.whole()
 		if line.chars > budget/4 {
-			line = shorten(it, budget/4)
+			line = p.shorten(it, budget/4)
 		}
 		if !s.take(it.entry, line) {
 			break
@@ -280,7 +283,7 @@ func (p *plan) fillPins(c *found, s *selection, half int) {
 	slices.SortFunc(later, func(x, y *item) int { return x.place - y.place })
 	for n, it := range later {
 		// What is left of the half is shared; each gets at least what a stub takes.
-		line := shorten(it, max(half/(len(later)-n), 0))
+		line := p.shorten(it, max(half/(len(later)-n), 0))
 		if !s.take(it.entry, line) {
 			s.missingPins += len(later) - n
 			s.miss(it.entry, later[len(later)-1].entry)

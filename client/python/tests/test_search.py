@@ -67,3 +67,28 @@ def test_a_trace_goes_both_ways_and_past_a_page(board):
     assert [row.distance for row in board.trace("msg:1").cites] == [1, 2]
     with pytest.raises(raftboard.NotFound):
         board.trace("findings/none")
+
+
+def test_every_value_comes_with_its_mark(board, bob):
+    bob.post("claims/a", "wrong")
+    board.append("findings/b", "so", cites=["claims/a@1"])
+    bob.invalidate("claims/a@1", "typo")
+    assert board.news().invalidated == [{"ref": "claims/a@1", "by": "bob", "used_in": "findings/b@1"}]
+    with board.claim("claims/a") as lease:
+        assert lease.input_warnings == ["the input claims/a@1 was invalidated by bob"]
+        lease.complete("done")
+    board.invalidate("claims/a@2", "follows")
+    (item,) = board.results("claims/*")
+    assert (item.input_mark.invalidated.reason, item.result_mark.ref) == ("typo", "claims/a@2")
+    board.set("plan", 1)
+    board.invalidate("plan@1", "old")
+    assert board.set("plan", 2).mark.invalidated.reason == "old"
+    assert board.search("wrong giraffe").unmatched == ["giraffe"]
+
+
+def test_a_job_sees_what_its_name_wrote_before(board):
+    board.append("findings/a", "earlier")
+    board.post("claims/a", 1)
+    with board.claim("claims/a") as lease:
+        assert "earlier" in board.view("findings/*", lease=lease)
+    assert board.view("findings/*") == ""

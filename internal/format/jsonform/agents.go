@@ -8,8 +8,10 @@ import (
 
 // View is what others wrote, as text within a budget.
 func View(rev uint64, answer *wirepb.ViewAnswer) Object {
-	return Obj("rev", rev, "text", answer.GetText(), "tokens", uint64(answer.GetTokens()),
+	o := Obj("rev", rev, "text", answer.GetText(), "tokens", uint64(answer.GetTokens()),
 		"shown", append([]string{}, answer.GetShown()...), "not_shown", answer.GetNotShown(), "missing_pins", answer.GetMissingPins())
+	o.AddSet("unmatched", answer.GetUnmatched())
+	return o
 }
 
 // Prompt is the instructions for an agent.

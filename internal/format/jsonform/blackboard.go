@@ -10,8 +10,10 @@ import (
 
 // Hits is the answer to a ranked search.
 func Hits(rev uint64, found *wirepb.FindAnswer) Object {
-	return Obj("rev", rev, "hits", Each(found.GetHits(), Hit), "total", found.GetTotal(), "searched", found.GetSearched(),
+	o := Obj("rev", rev, "hits", Each(found.GetHits(), Hit), "total", found.GetTotal(), "searched", found.GetSearched(),
 		"left_out", append([]string{}, found.GetLeftOut()...))
+	o.AddSet("unmatched", found.GetUnmatched())
+	return o
 }
 
 // Hit is one record that a search found.

@@ -54,6 +54,10 @@ func News(rev uint64, got *wirepb.NewsAnswer) Object {
 		"plan", Each(got.GetPlan(), planChange))
 	o.AddSet("more_sent_back", got.GetMoreSentBack())
 	o.AddSet("more_plan", got.GetMorePlan())
+	o.AddSet("invalidated", Each(got.GetInvalidated(), func(s *wirepb.InvalidatedSource) Object {
+		return Obj("ref", s.Ref, "by", s.By, "used_in", s.UsedIn)
+	}))
+	o.AddSet("more_invalidated", got.GetMoreInvalidated())
 	return append(o, Obj("after_rev", got.GetAfterRev(), "after_message", got.GetAfterMessage())...)
 }
 

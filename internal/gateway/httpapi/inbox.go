@@ -24,14 +24,15 @@ func inboxRoutes() group {
 			handler: handle(listQuestions), answer: "Inbox"},
 		{method: "GET", path: onBoard + "/news", id: "getNews", summary: "Read or wait for what you should hear of",
 			handler: handle(getNews), answer: `rev:int fresh:bool unread:int senders:[string] lost:[Ended] sent_back:[SentBack] plan:[PlanChange]
-				more_sent_back?:int more_plan?:int after_rev:int after_message:int`},
+				more_sent_back?:int more_plan?:int invalidated?:[InvalidatedSource] more_invalidated?:int after_rev:int after_message:int`},
 		{method: "GET", path: onBoard + "/who", id: "listAgents", summary: "List who is on the board, and what each one does",
 			handler: handle(listAgents), answer: "rev:int agents:[Agent] total:int"},
 	}, shapes: shapes{
-		"Inbox":      "rev:int messages:[Letter] more:int read_through:int",
-		"Letter":     "message:int from from_item? to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
-		"SentBack":   "key by",
-		"PlanChange": "key version:int author deleted?:bool",
+		"Inbox":             "rev:int messages:[Letter] more:int read_through:int",
+		"Letter":            "message:int from from_item? to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
+		"InvalidatedSource": "ref by used_in",
+		"SentBack":          "key by",
+		"PlanChange":        "key version:int author deleted?:bool",
 		"Agent": `name status items:[string] held:int paths:[string] locks:int waits_for:[string] waits_for_paths:[string] unread:int
 			processes?:[ProcessRow] running?:[Attempt] sessions:int question?:int last_seen?:time`,
 	}}

@@ -13,7 +13,7 @@ import (
 func overviewRoutes() group {
 	return group{name: "overview", about: "What a board holds, and how to use it.", routes: []route{
 		{method: "GET", path: onBoard + "/view", id: "getView", summary: "Read what others wrote, as fenced text within a budget",
-			handler: handle(getView), answer: "rev:int text tokens:int shown:[string] not_shown:int missing_pins:int"},
+			handler: handle(getView), answer: "rev:int text tokens:int shown:[string] not_shown:int missing_pins:int unmatched?:[string]"},
 		{method: "GET", path: onBoard + "/schema", id: "getSchema", summary: "List the namespaces: who may write what, and how",
 			handler: handle(getSchema), answer: "Settings"},
 		{method: "GET", path: onBoard + "/stats", id: "getStats", summary: "Read the board's counters",
@@ -39,6 +39,8 @@ type getViewInput struct {
 	About       string   `query:"about" doc:"After the pins, show only what matches these words, the best first."`
 	Pins        []string `query:"pin" doc:"Patterns whose entries come first."`
 	Mine        bool     `query:"mine" doc:"Also show what you wrote."`
+	Item        string   `query:"item" doc:"The item that you work on. The view then leaves out only what your attempt wrote in its loop."`
+	Generation  uint64   `query:"generation" doc:"With item: that of your attempt. The default is the latest."`
 	LimitTokens uint32   `query:"limit_tokens" doc:"The budget, at four characters a token. The default is 2,000."`
 	Nonce       string   `query:"nonce" doc:"8 to 64 random letters and digits for the tags of the fence."`
 	AtRev       uint64   `query:"at_rev" doc:"Read the board as it was right after this revision."`
@@ -49,7 +51,8 @@ func getView(q *request, in *getViewInput) (jsonform.Object, error) {
 	if len(in.Patterns) == 0 && in.About == "" {
 		return nil, badRequest("pattern", "add pattern, or about to search all keys", "the parameter pattern is missing")
 	}
-	query := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pins, LimitTokens: in.LimitTokens, Nonce: in.Nonce, Mine: in.Mine, About: in.About}
+	query := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pins, LimitTokens: in.LimitTokens, Nonce: in.Nonce, Mine: in.Mine, About: in.About,
+		Job: asJob{in.Item, in.Generation}.job()}
 	view, read, err := q.board.View(q.ctx, query, q.pastOptions(readingPast{reading: in.reading, AtRev: in.AtRev}))
 	if err != nil {
 		return nil, err

@@ -23,3 +23,18 @@ func TestAWrongFindingIsTracedToItsReaders(t *testing.T) {
 		c.call(200, "GET /why/facts/a", "").want(`{"key":"facts/a"}`)
 	})
 }
+
+func TestEveryValueComesWithItsMark(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const mark = `{"invalidated":{"reason":"wrong host"}}`
+		c.call(200, "POST /append/facts/a", "1", "Raftboard-As: bob")
+		c.call(200, "POST /append/facts/b?cite=facts/a@1", "2")
+		c.call(200, "POST /invalidate", `{"ref":"facts/a@1","reason":"wrong host"}`, "Raftboard-As: bob")
+		c.call(200, "GET /keys/facts/b?raw=true", "").wantHeader("Raftboard-Mark", "facts/b@1 rests on invalidated facts/a@1")
+		c.call(200, "GET /diff?limit=1", "").want(`{"keys":[{"after":` + mark + `}]}`)
+		c.call(200, "GET /search?pattern=facts/a&previews=true", "").want(`{"matches":[{"value":` + mark + `}]}`)
+		c.call(200, "GET /attachments?ref=facts/a", "").want(`{"rows":[` + mark + `]}`)
+		c.call(200, "GET /news", "").want(`{"fresh":true,"invalidated":[{"ref":"facts/a@1","by":"bob","used_in":"facts/b@1"}]}`)
+	})
+}

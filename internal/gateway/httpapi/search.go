@@ -10,7 +10,7 @@ import (
 func searchRoutes() group {
 	return group{name: "search", about: "Finding keys and items, and watching their numbers.", routes: []route{
 		{method: "GET", path: onBoard + "/find", id: "find", summary: "Rank entries, inputs, results, messages and files by some words",
-			handler: handle(findHits), answer: "rev:int hits:[Hit] total:int searched:int left_out:[string]"},
+			handler: handle(findHits), answer: "rev:int hits:[Hit] total:int searched:int left_out:[string] unmatched?:[string]"},
 		{method: "GET", path: onBoard + "/search", id: "search", summary: "Find keys and items by text, status or holder",
 			handler: handle(search), answer: "rev:int matches:[Match] total?:int next?"},
 		{method: "GET", path: onBoard + "/counts", id: "getCounts", summary: "Count the items of each queue, in constant time",

@@ -27,7 +27,14 @@ func wordNews(answer *wirepb.NewsAnswer, losses []loss, named int) string {
 	if n := answer.GetUnread(); n > 0 {
 		sentences.add("You have %s from %s: call bb_inbox.", counted(uint64(n), "unread message"), strings.Join(answer.Senders, ", "))
 	}
-	var back, plan []string
+	var wrong, back, plan []string
+	for _, source := range answer.GetInvalidated() {
+		wrong = append(wrong, fmt.Sprintf("%s by %s (used in %s)", source.Ref, source.By, source.UsedIn))
+	}
+	if len(wrong) > 0 {
+		sentences.add("A source of your work was invalidated: %s. To read why, call bb_read with its ref and trace; then check that work.",
+			someOf(wrong, named, uint64(answer.MoreInvalidated)))
+	}
 	for _, item := range answer.GetSentBack() {
 		back = append(back, item.Key+" by "+item.By)
 	}

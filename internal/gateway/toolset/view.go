@@ -34,7 +34,11 @@ type viewInput struct {
 }
 
 func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, error) {
-	q := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pin, About: strings.TrimSpace(in.About), Nonce: nonce()}
+	q := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pin, About: strings.TrimSpace(in.About), Nonce: nonce(), Job: a.job()}
+	b, opts := a.board(), client.ReadOptions{}
+	if a.Item == nil && a.Loop != "" { // it may be that of a worker
+		opts.Loop = b.AttachLoop(a.Loop)
+	}
 	advice := "call bb_search to find something, or call bb_list"
 	if q.About != "" {
 		advice = "call bb_search"
@@ -55,9 +59,12 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 	// A view counts four characters as a token, and a character can have four bytes.
 	text, err := modeltext.Fit(min(cmp.Or(in.LimitTokens, viewTokens), modeltext.MaxAnswer/4), 128, func(tokens int) (string, error) {
 		q.LimitTokens = uint32(tokens)
-		answer, read, err := a.board().View(ctx, q, client.ReadOptions{})
+		answer, read, err := b.View(ctx, q, opts)
 		rev = read.Rev
-		return hint.InView(answer, advice), err
+		if answer.GetText() == "" {
+			return "", err
+		}
+		return hint.InView(answer, advice) + modeltext.Unmatched(answer.Unmatched), err
 	})
 	refused, is := errors.AsType[*client.Error](err)
 	switch code := client.CodeOf(err); {
@@ -69,6 +76,8 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 		return nil, err
 	case text == "" && q.About != "":
 		return ok("No entry by others has any of these words as of rev %d. To look in your own entries, messages and files too, call bb_search.", rev)
+	case text == "" && q.Job != nil:
+		return ok("Others have written nothing here as of rev %d. To see every key, call bb_list.", rev)
 	case text == "":
 		return ok("Others have written nothing here as of rev %d. A view leaves out what was written under your name; to see every key, call bb_list.", rev)
 	}

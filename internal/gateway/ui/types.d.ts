@@ -51,7 +51,7 @@ type Steered = {
   outdated_keys?: string[];
 };
 type Retried = { by: string; note?: string; result_ref?: string; worker?: string };
-type Preview = { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
+type Preview = Mark & { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
 type FailureGroup = { id: string; reason: string; count: number; parked: number; example: { key: string; reason: string }; time?: string };
 type GraphNode = { key: string; level: number; status?: string; counts?: Queue; more_prerequisites?: number; more_dependents?: number };
 type Graph = { nodes: GraphNode[]; edges: { from: string; to: string; kind: string }[] };
@@ -209,7 +209,7 @@ type Hit = Mark & {
   summary?: string;
   superseded?: boolean;
 };
-type Hits = { rev: number; hits: Hit[]; total: number; searched: number; left_out: string[] };
+type Hits = { rev: number; hits: Hit[]; total: number; searched: number; left_out: string[]; unmatched?: string[] };
 type TraceRow = Pick<Mark, "invalidated"> & { ref: string; cites_it: boolean; distance: number; gone?: boolean; author?: string };
 type Trace = { record: Entry; rows: TraceRow[]; next?: number; truncated?: boolean };
 type Trigger = {

@@ -33,7 +33,7 @@ func Hits(q *wirepb.FindQuery, found *wirepb.FindAnswer) string {
 		}
 		last := uint64(q.Offset) + uint64(shown)
 		text := fmt.Sprintf("Hits %d to %d of %d, best first (%d searched):\n%s%s", q.Offset+1, last, found.Total, found.Searched,
-			Fence(strings.Join(rows, "\n")), leftOut)
+			Fence(strings.Join(rows, "\n")), Unmatched(found.Unmatched)+leftOut)
 		if cut != "" {
 			text += "\nFor the whole of a cut hit, call bb_read with its ref as key, such as " + cut + "."
 		}
@@ -42,6 +42,14 @@ func Hits(q *wirepb.FindQuery, found *wirepb.FindAnswer) string {
 		}
 		return text
 	})
+}
+
+// Unmatched is a further line that names the words of a query without a hit, or "".
+func Unmatched(words []string) string {
+	if len(words) == 0 {
+		return ""
+	}
+	return "\nThese words matched nothing: " + fence.Line(fmt.Sprintf("%.500s", strings.Join(words, ", "))) + "."
 }
 
 func describeHit(hit *wirepb.Hit) string {

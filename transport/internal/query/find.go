@@ -100,10 +100,14 @@ func (s *scan) read(r record) bool {
 	for _, label := range [...]string{key[strings.IndexByte(key, '/')+1:], r.entry.GetSummary(), r.entry.GetSource(), r.file.GetPath()} {
 		s.buffer = append(append(s.buffer, label...), ' ')
 	}
+	for _, file := range r.entry.GetAttachments() {
+		s.buffer = append(append(s.buffer, file.Name...), ' ')
+	}
 	s.Read(s.buffer)
+	labels := len(s.buffer)
 	text := s.text(r)
 	s.Read(text)
-	return s.spend(len(text))
+	return s.spend(labels + len(text))
 }
 
 // A landmark is the first record of a key, from which a walk can go on. The zero one is the start.
@@ -166,11 +170,16 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 	})
 	best := s.Best(int(q.Offset) + int(cmp.Or(q.Limit, defaultHits)))
 	best = best[min(int(q.Offset), len(best)):]
-	out := &wirepb.FindAnswer{Hits: make([]*wirepb.Hit, len(best)), Total: uint64(s.Matches), Searched: uint64(s.Documents), LeftOut: all.leftOut(beyondScope == nil)}
+	out := &wirepb.FindAnswer{Hits: make([]*wirepb.Hit, len(best)), Total: uint64(s.Matches), Searched: uint64(s.Documents), LeftOut: all.leftOut(beyondScope == nil),
+		Unmatched: s.Unmatched()}
 	s.fetch(best, all.walk, func(place int, r record) {
 		hit, text := describeHit(all, r), s.text(r)
 		hit.Score, hit.Bytes = best[place].Score, uint64(len(text))
 		hit.Snippet, hit.Truncated = s.Snippet(text, snippetBytes)
+		files := r.entry.GetAttachments()
+		if i := slices.IndexFunc(files, func(f *boardpb.Attachment) bool { return s.Finds([]byte(f.Name)) }); i >= 0 {
+			hit.Snippet = "[attached: " + files[i].Name + "] " + hit.Snippet
+		}
 		out.Hits[place] = hit
 		s.spend(len(text))
 	})

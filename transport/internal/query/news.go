@@ -22,6 +22,7 @@ const (
 type news struct {
 	b          *state.Board
 	name, loop string
+	caller     caller
 	afterRev   uint64
 	inbox      *inbox.Reader
 	wholeBoard bool // the caller's credential is not limited to some keys
@@ -31,6 +32,7 @@ func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
 	_, n.afterRev = b.ReadPositions(n.name)
 	n.inbox = inbox.NewReader(b, inbox.Query{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy})
+	n.caller = callerOf(b, n.name, n.inbox.Job)
 	if q.AfterRev != nil {
 		n.afterRev = *q.AfterRev
 	}
@@ -39,6 +41,10 @@ func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 
 func (n news) answer() *wirepb.NewsAnswer {
 	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.inbox.After, ReadAhead: n.inbox.Ahead}
+	if sources := n.invalidatedSources(n.afterRev); len(sources) > 0 {
+		named := min(len(sources), newsNamed)
+		out.Fresh, out.Invalidated, out.MoreInvalidated = true, sources[:named], uint32(len(sources)-named)
+	}
 	if !n.wholeBoard {
 		return out
 	}
@@ -68,6 +74,7 @@ func (n news) answer() *wirepb.NewsAnswer {
 	return out
 }
 
+// isFresh leaves out invalidatedSources, which cost more.
 func (n news) isFresh() bool {
 	fresh := len(n.lost()) > 0
 	if fresh || !n.wholeBoard {
@@ -97,13 +104,13 @@ func (n news) lost() (lost []*boardpb.Ended) {
 	return lost
 }
 
-// planChanges calls each for the newest version of the keys that say what the team is to do, if another name wrote it lately.
+// planChanges calls each for the newest version of the keys that say what the team is to do, if somebody else wrote it lately.
 func (n news) planChanges(each func(*boardpb.Entry) bool) {
 	going := true
 	visit := func(k *state.Key) bool {
 		if k != nil && k.NewestRev() > n.afterRev {
 			e := k.Newest()
-			going = e.Author == n.name || each(e)
+			going = n.caller.wrote(e) || each(e)
 		}
 		return going
 	}

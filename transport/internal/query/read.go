@@ -216,7 +216,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_LoopStatus:
 		return loopStatus(b, q.LoopStatus, answer)
 	case *wirepb.ReadRequest_View:
-		return viewFor(ctx, b, actor, q.View, answer)
+		return viewFor(ctx, b, actor, request.Loop, q.View, answer)
 	case *wirepb.ReadRequest_Diff:
 		return diff(b, q.Diff, answer)
 	default:

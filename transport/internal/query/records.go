@@ -22,7 +22,8 @@ type record struct {
 type records struct {
 	b        *state.Board
 	pattern  state.Pattern
-	archived int // messages that the last walk passed
+	keysOnly bool // as in a view
+	archived int  // messages that the last walk passed
 }
 
 func (s *records) isEverything() bool { return s.pattern.String() == "**" }
@@ -30,7 +31,7 @@ func (s *records) isEverything() bool { return s.pattern.String() == "**" }
 func (s *records) hasKey(key string) bool { return s.pattern.Match(key) && s.b.Scope().Reaches(key) }
 
 func (s *records) has(surface boardpb.Surface) bool {
-	return board.Has(s.b.Settings(), surface) == nil && (surface == boardpb.Surface_SURFACE_KV || s.isEverything() && s.b.Scope() == nil)
+	return board.Has(s.b.Settings(), surface) == nil && (surface == boardpb.Surface_SURFACE_KV || !s.keysOnly && s.isEverything() && s.b.Scope() == nil)
 }
 
 func (s *records) walk(from string, each func(record) bool) {
@@ -67,7 +68,7 @@ func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(
 	older := versions.Len() - k.Items(space).Len()
 	visit := func(e *boardpb.Entry, current bool) bool {
 		wanted := current || s.roleOf(e) != kindEntry
-		if (wanted || e.Appended) && !s.isCopy(e) {
+		if (wanted || e.Appended) && !s.isCopy(e) && !s.copiesDeleted(e) {
 			more = each(record{entry: e, replaced: !wanted})
 		}
 		return more
@@ -90,6 +91,9 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 	if !e.Triggered {
 		return false
 	}
+	if number, isQuestion := state.MessageOf(e.Cites[0]); isQuestion {
+		return s.has(boardpb.Surface_SURFACE_TRANSCRIPT) && s.b.Message(number) != nil && s.b.Message(number).Archived == nil
+	}
 	cause, _ := state.ParseRef(e.Cites[0])
 	return cause.Kind == state.RefKey && s.hasKey(cause.Key) && !triggerinput.HasCopiedReason(e.Value) && s.isCurrent(cause)
 }
@@ -97,6 +101,25 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 func (s *records) isCurrent(ref state.Ref) bool {
 	items := s.b.Key(ref.Key).Items(s.b.Schema().Find(ref.Key))
 	return items.Find(ref.Number) < items.Find(ref.Number+1)
+}
+
+// copiesDeleted tells the input of a triggered item whose cause has been deleted.
+func (s *records) copiesDeleted(e *boardpb.Entry) bool {
+	if !e.Triggered {
+		return false
+	}
+	cause, _ := state.ParseRef(e.Cites[0])
+	if cause.Kind != state.RefKey || !s.b.Scope().Reaches(cause.Key) {
+		return false
+	}
+	k, space := s.b.Key(cause.Key), s.b.Schema().Find(cause.Key)
+	switch {
+	case space == nil || space.Mode == boardpb.Mode_MODE_APPEND:
+		return !s.isCurrent(cause)
+	case k == nil: // a purge takes items and results away, but does not withdraw what they say
+		return space.Mode != boardpb.Mode_MODE_LEASED && space.Mode != boardpb.Mode_MODE_OWNED
+	}
+	return k.Find(cause.Number) < k.History().Len()-k.SinceDelete().Len()
 }
 
 // copiesReplaced tells the input of a triggered item whose key has another value by now.

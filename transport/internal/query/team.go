@@ -58,14 +58,15 @@ func WaitOf(request *wirepb.ReadRequest) int64 {
 }
 
 // WorthAnswering tells whether a held read has something to say in a View, be it a refusal. It runs for every
-// waiting agent whenever the board moves, so it counts nothing.
-func WorthAnswering(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) (worth bool) {
+// waiting agent whenever the board moves, so it counts nothing. The read had nothing to say at checkedRev.
+func WorthAnswering(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest, checkedRev uint64) (worth bool) {
 	b, refused := BoardOf(view, request.Board, request.Incarnation)
 	if refused != nil || MayRead(view, actor, request) != nil || board.Has(b.Settings(), surfaceOf(request)) != nil {
 		return true
 	}
 	if q := request.GetNews(); q != nil {
-		return newsFor(b, actor, q).isFresh()
+		n := newsFor(b.For(actor), actor, q)
+		return n.isFresh() || len(n.invalidatedSources(max(n.afterRev, checkedRev))) > 0
 	}
 	q := inboxQuery(actor, request.GetInbox())
 	q.Each(b, func(*boardpb.Posted) bool {

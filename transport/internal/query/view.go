@@ -10,11 +10,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/view"
+	"raftboard/internal/fsm/inbox"
 	wirepb "raftboard/transport/pb"
 )
 
-// viewFor renders a view for the principal of the call: what it wrote itself is left out.
-func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+// viewFor renders a view without what its caller wrote.
+func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop string, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	request := view.Request{Viewer: state.Principal(actor),
 		Everything: state.ReadsEverything(actor),
 		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine}
@@ -24,7 +25,13 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 			request.Subscribe, request.Everything = readablePatterns(b, actor), true
 		}
 		about = newScan(ctx, q.About)
-		request.Ranker = about.ranker(b, request.Subscribe)
+		request.Ranker, request.Passage = about.rankEntries, about.passage
+	}
+	request.Hides = hidesCopies(b, slices.Concat(request.Subscribe, q.Pinned))
+	if !q.Mine && !b.Past() && (q.Job != nil || loop != "") {
+		if job := inbox.NewReader(b, inbox.Query{Name: request.Viewer, Job: q.Job, HeldBy: loop}).Job; job != nil {
+			hideOnlyJob(b, &request, callerOf(b, request.Viewer, job))
+		}
 	}
 	v, refused := view.Render(b, request)
 	if about != nil && about.stopped {
@@ -35,6 +42,9 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 	}
 	out := &wirepb.ViewAnswer{Text: v.Text, NotShown: uint64(v.NotShown), MissingPins: uint64(v.MissingPins),
 		AdviceFrom: uint32(v.AdviceFrom), AdviceTo: uint32(v.AdviceTo)}
+	if about != nil {
+		out.Unmatched = about.Unmatched()
+	}
 	if v.Text != "" {
 		out.Tokens = uint32(view.Tokens(utf8.RuneCountInString(v.Text)))
 	}
@@ -56,32 +66,61 @@ func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
 	})
 }
 
-// ranker orders the entries of a view that subscribes to some patterns.
-func (s *scan) ranker(b *state.Board, subscribe []string) view.Ranker {
-	return func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
-		subscribed := make([]*records, len(subscribe))
-		for i, text := range subscribe {
-			pattern, _ := state.ParsePattern(text) // the view has checked it
-			subscribed[i] = &records{b: b, pattern: pattern}
+// hideOnlyJob makes a view show what the other jobs of the viewer's name wrote.
+func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
+	others, author, e := request.Hides, b.Author(job.name), new(boardpb.Entry)
+	request.Viewer = ""
+	request.Hides = func(cur *state.Current) bool { return cur.Author == author && job.wrote(cur.Peek(e)) || others(cur) }
+}
+
+// hidesCopies leaves out the input of a triggered item if the view has its cause too, or if that cause no longer stands.
+func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
+	var viewed []*records
+	for _, text := range patterns[:min(len(patterns), 2*view.MaxPatterns)] {
+		if pattern, why := state.ParsePattern(text); why == "" { // otherwise the view is refused
+			viewed = append(viewed, &records{b: b, pattern: pattern, keysOnly: true})
 		}
-		walk := func(_ string, each func(record) bool) {
-			entries(func(e *boardpb.Entry) bool {
-				hides := func(in *records) bool {
-					return in.isCopy(e) || in.copiesReplaced(e) || in.isInvalidated(record{entry: e})
-				}
-				return e.Triggered && slices.ContainsFunc(subscribed, hides) || each(record{entry: e})
-			})
-		}
-		walk("", func(r record) bool {
-			defer s.End(false)
-			return s.read(r)
-		})
-		hits := s.Best(most)
-		best = make([]state.Ref, len(hits))
-		s.fetch(hits, walk, func(place int, r record) { best[place] = state.Ref{Key: r.entry.Key, Number: r.entry.Version} })
-		if s.stopped {
-			return nil, 0
-		}
-		return best, s.Matches
 	}
+	all, scratch := &records{b: b}, new(boardpb.Entry)
+	return func(cur *state.Current) bool {
+		if !cur.HasCites() {
+			return false
+		}
+		e := cur.Peek(scratch)
+		if !e.Triggered {
+			return false
+		}
+		cause, _ := state.ParseRef(e.Cites[0])
+		i := slices.IndexFunc(viewed, func(in *records) bool { return in.hasKey(cause.Key) })
+		if i < 0 && b.Past() { // a view must not fail because the history of another key is gone
+			return all.isInvalidated(record{entry: e})
+		}
+		return i >= 0 && viewed[i].isCopy(e) || all.copiesDeleted(e) || all.copiesReplaced(e) || all.isInvalidated(record{entry: e})
+	}
+}
+
+// rankEntries is the view.Ranker of a scan.
+func (s *scan) rankEntries(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
+	walk := func(_ string, each func(record) bool) {
+		entries(func(e *boardpb.Entry) bool { return each(record{entry: e}) })
+	}
+	walk("", func(r record) bool {
+		defer s.End(false)
+		return s.read(r)
+	})
+	hits := s.Best(most)
+	best = make([]state.Ref, len(hits))
+	s.fetch(hits, walk, func(place int, r record) { best[place] = state.Ref{Key: r.entry.Key, Number: r.entry.Version} })
+	if s.stopped {
+		return nil, 0
+	}
+	return best, s.Matches
+}
+
+// passage is the part of a value that matches best, or "" if the value has none of the words.
+func (s *scan) passage(e *boardpb.Entry, bytes int) (passage string) {
+	if text := s.text(record{entry: e}); s.spend(len(text)) && s.Finds(text) {
+		passage, _ = s.Snippet(text, bytes)
+	}
+	return passage
 }

@@ -2,5 +2,5 @@
 // once, and remembers a few bytes of those that match. So a search costs writes nothing, and always sees one revision.
 //
 // words.go splits a text into words, with window.go and sieve.go for speed and unicode.go beyond ASCII. query.go recognizes the words of a query,
-// ranking.go scores, snippet.go picks a passage, and jsontext.go decodes values.
+// ranking.go scores, snippet.go picks a passage, unmatched.go names the words without a hit, and jsontext.go decodes values.
 package rank

@@ -15,11 +15,14 @@ const functionWords = " a about an and any are as at be been by can could did do
 
 const (
 	longestStemmed = 40 // bytes; a longer word is no English
+	longestVersion = 4  // digits; more make an id
 	recentBits     = 12
 )
 
-// A query is the distinct stems of some words, which it calls terms.
+// A query is the distinct stems of some words, which it calls terms. A stem has an even number. The odd one after it
+// stands for the words that add a version to it, as sqlite3 does.
 type query struct {
+	text   string
 	terms  map[string]int
 	starts map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
 	sieve  *sieve
@@ -33,7 +36,7 @@ type recentWord struct {
 }
 
 func parse(text string) *query {
-	q := &query{terms: map[string]int{}, starts: map[uint16][]string{}, sieve: newSieve()}
+	q := &query{text: text, terms: map[string]int{}, starts: map[uint16][]string{}, sieve: newSieve()}
 	var words []string
 	s := splitter{isQuery: true, each: func(word []byte, _ int) { words = append(words, string(word)) }}
 	s.split([]byte(text))
@@ -50,7 +53,7 @@ func parse(text string) *query {
 func (q *query) add(word string) {
 	stem := stemOf(word)
 	if _, known := q.terms[stem]; !known {
-		q.terms[stem] = len(q.terms)
+		q.terms[stem] = 2 * len(q.terms)
 	}
 	starts := []string{word}
 	if isStemmed(word) { // the stemmer may replace the last two letters, as in "dying" and "die"
@@ -80,6 +83,18 @@ func stemOf(word string) string {
 	return env.Current()
 }
 
+// nameBeforeVersion is "oauth" for oauth2 and oauth2client, and "" for a word without a version, such as a hash.
+func nameBeforeVersion(word []byte) string {
+	const digits = "0123456789"
+	first, last := bytes.IndexAny(word, digits), bytes.LastIndexAny(word, digits)
+	if first < 2 || last-first >= longestVersion || len(bytes.Trim(word[first:last], digits)) > 0 {
+		return ""
+	}
+	return string(word[:first])
+}
+
+func isVersioned(term int) bool { return term%2 == 1 }
+
 // termOf is the number of a word's term, or -1.
 func (q *query) termOf(word []byte) int {
 	n := len(word)
@@ -92,6 +107,8 @@ func (q *query) termOf(word []byte) int {
 	if slices.ContainsFunc(q.starts[mesh(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
 		if number, found := q.terms[stemOf(string(word))]; found {
 			term = number
+		} else if number, found := q.terms[stemOf(nameBeforeVersion(word))]; found {
+			term = number + 1
 		}
 	}
 	if n <= longestStemmed {

@@ -53,6 +53,10 @@ func TestTheOrderOfHits(t *testing.T) {
 		{"死锁", []string{"锁死", "死锁"}, []int{1}},
 		{"锁", []string{"死锁了", "死"}, []int{0}},
 		{"lock", []string{"deadlock", "local"}, nil},
+		{"oauth", []string{"OAuth2", "we use oauth for all of our many services", "OAuth2Client x", "!oauth"}, []int{1, 0, 2, 3}},
+		{"sqlite lock", []string{"sqlite3 lock", "sqlite lock", "other lock"}, []int{1, 0, 2}},
+		{"sqlite3", []string{"sqlite2", "sqlite3"}, []int{1}},
+		{"db", []string{"db4f09a1", "db20261231", "db2"}, []int{2}},
 		{" ?* ", []string{"?*", ""}, nil},
 	} {
 		if _, ids := ranked(c.query, 10, c.texts...); !slices.Equal(ids, c.want) {
@@ -134,4 +138,11 @@ func TestWindowsFindTheSameWordsAsAPlainLoop(t *testing.T) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 	})
+}
+
+func TestUnmatchedWordsAreNamedAsTheyWereTyped(t *testing.T) {
+	r, _ := ranked("why do Zebras, SQLite and parseHeader deadlock? Zebras 死锁", 1, "sqlite3 deadlocks", "header")
+	if got := r.Unmatched(); !slices.Equal(got, []string{"Zebras", "死锁"}) {
+		t.Errorf("got %q", got)
+	}
 }

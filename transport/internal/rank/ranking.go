@@ -13,6 +13,9 @@ const (
 	lengthWeight = 0.75 // b
 )
 
+// versionedShare is how much sqlite3 counts in a search for sqlite.
+const versionedShare = 0.5
+
 // blockBytes is the size of the blocks that hold the matches, so that a million of them are never copied.
 const blockBytes = 64 << 10
 
@@ -27,20 +30,20 @@ type Ranking struct {
 
 	words       int      // of all documents
 	documentsOf []int    // for each term
-	blocks      [][]byte // for each match, as varints: its id, whether it comes last, its length, and its terms with their counts
+	blocks      [][]byte // for each match, as varints: its id, its tier, its length, and its terms with their counts
 }
 
 // A Hit is a document that has some of the words.
 type Hit struct {
 	ID    int // how many documents came before it
 	Score float64
-	last  uint64
+	tier  uint64 // a lower one comes first, whatever the score
 }
 
 // New begins a Ranking. Any text is a query, and one without words matches nothing.
 func New(text string) *Ranking {
 	q := parse(text)
-	r := &Ranking{query: q, counts: make([]uint32, len(q.terms)), documentsOf: make([]int, len(q.terms))}
+	r := &Ranking{query: q, counts: make([]uint32, 2*len(q.terms)), documentsOf: make([]int, 2*len(q.terms))}
 	r.splitter = splitter{wanted: q.sieve, each: func(word []byte, _ int) {
 		if term := q.termOf(word); term >= 0 {
 			if r.counts[term]++; r.counts[term] == 1 {
@@ -73,11 +76,15 @@ func (r *Ranking) keep(last bool) {
 	}
 	block := &r.blocks[len(r.blocks)-1]
 	put := func(n int) { *block = binary.AppendUvarint(*block, uint64(n)) }
-	if put(r.Documents); last {
-		put(1)
-	} else {
-		put(0)
+	tier := 0
+	if !slices.ContainsFunc(r.found, func(term int) bool { return !isVersioned(term) }) {
+		tier++
 	}
+	if last {
+		tier += 2
+	}
+	put(r.Documents)
+	put(tier)
 	put(r.splitter.length)
 	put(len(r.found))
 	slices.Sort(r.found) // equal documents must add their scores up in the same order
@@ -94,13 +101,17 @@ func (r *Ranking) keep(last bool) {
 func (r *Ranking) weights() []float64 {
 	weights := make([]float64, len(r.documentsOf))
 	for term, n := range r.documentsOf {
-		weights[term] = math.Log(1 + (float64(r.Documents-n)+0.5)/(float64(n)+0.5))
+		share := 1.0
+		if isVersioned(term) { // it never outweighs the exact word
+			n, share = min(n+r.documentsOf[term-1], r.Documents), versionedShare
+		}
+		weights[term] = share * math.Log(1+(float64(r.Documents-n)+0.5)/(float64(n)+0.5))
 	}
 	return weights
 }
 
 func compareHits(a, b Hit) int {
-	return cmp.Or(cmp.Compare(a.last, b.last), cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
+	return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
 }
 
 // Best returns up to n hits, the best first, and equal ones in the order in which they were read. n must be positive.
@@ -113,7 +124,7 @@ func (r *Ranking) Best(n int) (best []Hit) {
 			return v
 		}
 		for len(block) > 0 {
-			hit := Hit{ID: int(next()), last: next()}
+			hit := Hit{ID: int(next()), tier: next()}
 			damping := saturation * (1 - lengthWeight + lengthWeight*float64(next())/average)
 			for range next() {
 				weight, count := weights[next()], float64(next())

@@ -36,14 +36,15 @@ func (s *Service) holdRead(ctx context.Context, n *node.Node, actor *boardpb.Act
 	defer cancel()
 	moved, leave := s.Bells.Listen(request.Board, view)
 	defer leave()
-	for {
+	for checkedRev := uint64(0); ; {
 		next := moved()
 		if newest := n.View(); newest.Applied() > view.Applied() {
 			view = newest
 		}
-		if query.WorthAnswering(view, actor, request) {
+		if query.WorthAnswering(view, actor, request, checkedRev) {
 			return view
 		}
+		checkedRev = view.Board(request.Board).Rev()
 		select {
 		case <-next:
 		case <-ctx.Done():

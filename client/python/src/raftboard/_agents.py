@@ -5,7 +5,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._errors import Error, NotFound
+from ._errors import Error, NotFound, is_unknown_to_node
+from ._inbox import _Attempt, _job
 from ._records import Object, Result, SharedFile, encode
 from ._search import SearchCalls
 from ._session import Request, get, post
@@ -15,14 +16,29 @@ LONGEST_TOOL_WAIT = 3600.0
 
 class AgentCalls(SearchCalls):
     async def view(
-        self, *patterns: str, pin: Sequence[str] = (), limit_tokens: int | None = None, about: str | None = None
+        self,
+        *patterns: str,
+        pin: Sequence[str] = (),
+        limit_tokens: int | None = None,
+        about: str | None = None,
+        lease: _Attempt | None = None,
     ) -> str:
         """Return what others wrote, as fenced text that fits a budget of tokens.
 
         With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
+        With the `lease` of a job, or under `raftboard work`, the other jobs of your name count as others.
         """
-        request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None)
-        return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
+
+        async def read(whose: Object) -> str:
+            request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None, **whose)
+            return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
+
+        try:
+            return await read(_job(lease))
+        except Error as error:
+            if not _job(lease) or not (is_unknown_to_node(error) or error.code == "not_active"):
+                raise
+        return await read({"mine": True})  # A node before 0.5.0 cannot tell jobs apart.
 
     async def prompt(self) -> str:
         """Return the board's namespaces and rules, for the prompt of a model that has `tools`."""

@@ -48,6 +48,7 @@ class News(Record):
 
     `sent_back` has the `key` of each of your results that was sent back, and `by` whom. `plan` has the
     `key`, `version` and `author` of each change that others made to the plan or the objective.
+    `invalidated` has the `ref` of each invalidated source of your work, `by` whom, and what it was `used_in`.
     """
 
     rev: int
@@ -58,6 +59,8 @@ class News(Record):
     plan: list[Object] = field(hash=False)
     more_sent_back: int = 0
     more_plan: int = 0
+    invalidated: list[Object] = field(default_factory=list, hash=False)
+    more_invalidated: int = 0
 
     def __bool__(self) -> bool:
         return self.fresh

@@ -23,6 +23,7 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         "attempt": int(setting(None, "ATTEMPT")),
         "depth": inherited_depth(),
         "has_attachments": bool(setting(None, "IN") or record.get("has_attachments")),
+        "input_warnings": setting(None, "INPUT_WARNINGS").splitlines(),
         "ttl_ms": record.get("ttl_ms", 0),
         "previous": record.get("previous", []),
         "needs": [_need(line) for line in Path(needs).read_text().splitlines()] if needs else [],

@@ -117,6 +117,11 @@ class ItemGrant(Grant):
         return [Attempt.parse(attempt) for attempt in self._claimed.get("previous", ())]
 
     @property
+    def input_warnings(self) -> list[str]:
+        """A sentence for each problem with what the work starts from, such as an invalidated input or prerequisite."""
+        return list(self._claimed.get("input_warnings", ()))
+
+    @property
     def retried(self) -> Retried | None:
         """The note and the earlier result of an item that `retry` has put back, or None."""
         return Retried.parse(self._claimed["retried"]) if "retried" in self._claimed else None

@@ -63,6 +63,11 @@ class Result(Record):
         return self.outcome == "ok"
 
     @property
+    def mark(self) -> "Mark | None":
+        """After a conflict, what is wrong with `value`, if anything."""
+        return mark_in(self.json)
+
+    @property
     def offered(self) -> bool:
         """Whether a completion counts only once `work --git` has landed your changes. The program should end now."""
         return bool(self.json.get("offered"))
@@ -100,6 +105,28 @@ class Invalidation(Record):
 
 def invalidation_in(members: Object) -> Invalidation | None:
     return Invalidation.parse(members["invalidated"]) if "invalidated" in members else None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Mark(Record):
+    """What is wrong with the version `ref`. The other members mean the same as in `Entry`."""
+
+    ref: str
+    invalidated: Invalidation | None = None
+    rests_on_invalidated: list[str] = field(default_factory=list, hash=False)
+    rests_on_more: bool = False
+    rests_on_unknown: bool = False
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members), invalidated=invalidation_in(members))
+
+
+def mark_in(members: Object) -> Mark | None:
+    """The mark of an object that has the key and the version of its value."""
+    if members.keys().isdisjoint(("invalidated", "rests_on_invalidated", "rests_on_unknown")):
+        return None
+    return Mark.parse(members | {"ref": f"{members['key']}@{members['version']}"})
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -165,6 +192,11 @@ class Event(Record):
     value: Any = None
     value_gone: bool = False
 
+    @property
+    def mark(self) -> Mark | None:
+        """What is wrong with `value`, if anything."""
+        return mark_in(self.json)
+
 
 @dataclass(frozen=True, kw_only=True)
 class Landing(Record):
@@ -205,6 +237,16 @@ class ItemResult(Record):
     def attachments(self) -> list[Attachment]:
         """The files of the result, which `download` saves."""
         return attachments_in(self.json, "attachments", self.json.get("result_ref", ""))
+
+    @property
+    def input_mark(self) -> Mark | None:
+        """Set if the input is invalidated, or rests on a record that is."""
+        return Mark.parse(self.json["input_mark"]) if "input_mark" in self.json else None
+
+    @property
+    def result_mark(self) -> Mark | None:
+        """The same for the result."""
+        return Mark.parse(self.json["result_mark"]) if "result_mark" in self.json else None
 
     @property
     def input_attachments(self) -> list[Attachment]:

@@ -47,6 +47,7 @@ class Hits(Record):
     """One page of hits, the best first. You can iterate over it and index it, and it is false if it is empty.
 
     `total` of the `searched` records match. `left_out` says in words what the search could not look at.
+    `unmatched` has the words of the query that no record has.
     """
 
     hits: list[Hit]
@@ -54,6 +55,7 @@ class Hits(Record):
     searched: int
     left_out: list[str]
     rev: int
+    unmatched: list[str] = field(default_factory=list)
 
     @classmethod
     def parse(cls, members: Object) -> Self:

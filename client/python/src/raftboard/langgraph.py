@@ -22,7 +22,7 @@ from langgraph.store.base import (
 )
 
 from . import AsyncBoard, Board, Entry, Error, NotFound
-from ._engine import BlockingRunner, Runner, drive
+from ._engine import BlockingRunner, Runner, drive, log
 from ._records import Object, encode
 from ._search import MAX_HITS, MAX_QUERY_BYTES
 
@@ -101,7 +101,7 @@ class RaftboardStore(BaseStore):
             key = self._key(op.namespace, op.key)
             entry = await board.get(key)
             self._saw(key, entry.version if entry else 0)
-            return Item(**entry.value) if entry else None
+            return Item(**_value_of(entry)) if entry else None
         if isinstance(op, SearchOp):
             return await self._search(board, op)
         if isinstance(op, ListNamespacesOp):
@@ -120,7 +120,7 @@ class RaftboardStore(BaseStore):
         page = [found[key] for key in order[op.offset : op.offset + op.limit]]
         for entry in page:
             self._saw(entry.key, entry.version)
-        return [SearchItem(**entry.value, score=scores.get(entry.key)) for entry in page]
+        return [SearchItem(**_value_of(entry), score=scores.get(entry.key)) for entry in page]
 
     async def _scores(self, board: AsyncBoard, op: SearchOp, keys: Collection[str]) -> dict[str, float]:
         """Score enough of the keys to fill the page, the best first. The filter may have removed any of the hits."""
@@ -239,3 +239,10 @@ def _compare(value: Any, name: str, operand: Any) -> bool:
         return bool(_ORDERINGS[name](float(value), bound))
     except (TypeError, ValueError):  # An item without such a number does not match.
         return False
+
+
+def _value_of(entry: Entry) -> Any:
+    """LangGraph's items have no place for a mark, so it goes to the log."""
+    if entry.invalidated or entry.rests_on_invalidated:
+        log.warning("%s@%d is invalidated, or rests on a record that is", entry.key, entry.version)
+    return entry.value

@@ -3,6 +3,7 @@ package agents
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -41,7 +42,7 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 && q.About == "" {
 				return exitcode.Usagef(a.console.Hint("{view 'facts/*'}"), "a view needs a PATTERN: it is not everything")
 			}
-			q.Pinned = cli.AsPatterns(q.Pinned)
+			q.Pinned, q.Job = cli.AsPatterns(q.Pinned), cli.InheritedJob()
 			b, err := a.remote.Board(ctx)
 			if err != nil {
 				return err
@@ -53,6 +54,8 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 			if answer.GetText() == "" && !a.console.Out.Machine() {
 				a.console.Warn("nothing to show: %s", whyEmpty(ctx, b, q, a.remote.ReadingAt(at)))
 				a.console.SayRev(read.Rev)
+			} else if words := answer.GetUnmatched(); len(words) > 0 && !a.console.Out.Machine() {
+				a.console.Warn("these words matched nothing: %s", strings.Join(words, ", "))
 			}
 			return a.console.Out.Print(render.View{Text: answer.GetText(), Names: answer.GetShown(),
 				Object: render.From(jsonform.View(read.Rev, answer))})

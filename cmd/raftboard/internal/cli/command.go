@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
 )
 
 // Verb is what a command is made of.
@@ -68,4 +70,14 @@ func Subcommands(cmd *cobra.Command) []*cobra.Command {
 		return slices.Index(order, a.Name()) - slices.Index(order, b.Name())
 	})
 	return visible
+}
+
+// InheritedJob is the attempt for which a worker has started this command, or nil.
+func InheritedJob() *boardpb.AttemptRef {
+	key := cmp.Or(Getenv("RAFTBOARD_KEY"), Getenv("RAFTBOARD_BATCH_ITEM"))
+	if key == "" {
+		return nil
+	}
+	generation, _ := strconv.ParseUint(Getenv("RAFTBOARD_GENERATION"), 10, 64) // 0 is the latest
+	return &boardpb.AttemptRef{Key: key, Generation: generation}
 }

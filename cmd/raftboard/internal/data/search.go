@@ -58,6 +58,9 @@ func (a *app) printHits(q *wirepb.FindQuery, found *wirepb.FindAnswer, rev uint6
 	case shown < found.GetTotal():
 		a.console.Warn("%d of %d matches; --offset %d shows the next ones", len(view.Names), found.GetTotal(), shown)
 	}
+	if words := found.GetUnmatched(); len(words) > 0 && found.GetTotal() > 0 && !a.console.Out.Machine() {
+		a.console.Warn("these words matched nothing: %s", strings.Join(words, ", "))
+	}
 	if len(found.GetLeftOut()) > 0 {
 		a.console.Warn("not searched: %s", strings.Join(found.GetLeftOut(), "; "))
 	}

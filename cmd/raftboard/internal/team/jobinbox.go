@@ -3,23 +3,17 @@ package team
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
-	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
 
 // ownInbox is that of the job in which the command runs, or else that of its name and of the items in its loop.
 func (a *app) ownInbox() client.InboxOptions {
-	if key := cli.Getenv("RAFTBOARD_KEY"); key != "" {
-		generation, _ := strconv.ParseUint(cli.Getenv("RAFTBOARD_GENERATION"), 10, 64) // 0 is the latest
-		return client.InboxOptions{Job: &boardpb.AttemptRef{Key: key, Generation: generation}}
-	}
-	opts := client.InboxOptions{HeldBy: a.g.Loop}
-	if key := cli.Getenv("RAFTBOARD_BATCH_ITEM"); key != "" {
-		opts.Job = &boardpb.AttemptRef{Key: key}
+	opts := client.InboxOptions{Job: cli.InheritedJob()}
+	if cli.Getenv("RAFTBOARD_KEY") == "" {
+		opts.HeldBy = a.g.Loop
 	}
 	return opts
 }

@@ -1,7 +1,7 @@
 // Inputs, results and errors, short enough for a row of a list.
 import { parse } from "./api.js";
 import { bytes, visible } from "./format.js";
-import { html } from "./widgets.js";
+import { html, markBadge } from "./widgets.js";
 
 /** Splits the lines of a command's output, which raftboard work joins with bars. A cut may have taken its first words. @param {string} error */
 export const unfolded = (error) => (/^(the command |…)/.test(error) ? error.replaceAll(" | ", "\n") : error);
@@ -33,9 +33,10 @@ export function previewOf(preview) {
   if (preview.gone) return "The board no longer keeps it.";
   if (preview.withheld) return "Your token may not read it.";
   const value = parsePreview(preview);
+  const mark = markBadge(preview);
   const members = value && Object.getPrototypeOf(value) === Object.prototype ? Object.entries(value) : [];
   const shown = members.length ? members.map(([name, member]) => html`<i>${visible(name)}:</i> ${compact(member)}${" "}`) : compact(value);
-  return html`<span class="preview">${shown}${preview.truncated && `… (${bytes(preview.bytes)})`}</span>`;
+  return html`<span class="preview">${mark}${mark && " "}${shown}${preview.truncated && `… (${bytes(preview.bytes)})`}</span>`;
 }
 
 /** @param {Matches} found */

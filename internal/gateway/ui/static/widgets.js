@@ -114,6 +114,12 @@ function CopyButton({ label, text, look }) {
 export const copyButton = (label, text, look) => navigator.clipboard && h(CopyButton, { label, text, look });
 
 /** @param {Mark} mark */
+export function markBadge({ invalidated, rests_on_invalidated, rests_on_unknown }) {
+  if (invalidated) return badge("invalidated");
+  return rests_on_invalidated ? badge("rests_on_invalidated") : rests_on_unknown && badge("sources_unknown");
+}
+
+/** @param {Mark} mark */
 export const warnings = ({ invalidated, rests_on_invalidated: restsOn, rests_on_unknown: unknown }) => html`
   ${invalidated && html`<p class="notice bad">Invalidated by ${invalidated.by}. ${visible(invalidated.reason)}</p>`}
   ${restsOn && html`<p class="notice warn">This rests on invalidated records: ${restsOn.map(shortRef).join(", ")}</p>`}

@@ -3,9 +3,9 @@ import { fileList } from "../attachments.js";
 import { useLive, useSession } from "../live.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
-import { age, card, empty, html, show } from "../widgets.js";
+import { age, card, empty, html, markBadge, show } from "../widgets.js";
 import { anyMatches, listKeys, narrowed, useVersions } from "./keys.js";
-import { excerpt, markBadge, recordLink } from "./parts.js";
+import { excerpt, recordLink } from "./parts.js";
 
 const PARTS_SHOWN = 6;
 

@@ -4,8 +4,8 @@ import { number, plural, visible, visiblePath } from "../format.js";
 import { refreshAll, useLive, useSession } from "../live.js";
 import { hrefWith } from "../route.js";
 import { h } from "../third_party/preact.js";
-import { age, badge, card, empty, focusHeading, html, pager, show } from "../widgets.js";
-import { markBadge, recordLink } from "./parts.js";
+import { age, badge, card, empty, focusHeading, html, markBadge, pager, show } from "../widgets.js";
+import { recordLink } from "./parts.js";
 
 const HITS_SHOWN = 20;
 const MAX_QUERY_BYTES = 4096;
@@ -68,9 +68,10 @@ export function HitList() {
   const found = useLive((get) => find(get, { text, pattern, after }), [text, pattern, after], { on: "once" });
   const skipped = Number(after ?? 0);
   /** @param {Hits} answer */
-  const body = ({ hits, total, searched, left_out }) => [
+  const body = ({ hits, total, searched, left_out, unmatched }) => [
     hits.map((hit) => hitRow(hit, text)),
     !total && empty("Nothing has any of these words."),
+    total > 0 && unmatched && empty(`These words matched nothing: ${visible(unmatched.join(", "))}.`),
     html`<footer><small role="status">${hits.length > 0 && hits.length < total && `These are hits ${number(skipped + 1)} to ${number(skipped + hits.length)}. `}
       Searched ${plural(searched, "record")}.${left_out.length > 0 && html` <b>Left out: ${left_out.join("; ")}.</b>`}</small></footer>`,
     pager("after", after, skipped + hits.length < total && skipped + hits.length),

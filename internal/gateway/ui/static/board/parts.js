@@ -3,7 +3,7 @@ import { visible } from "../format.js";
 import { previewOf } from "../previews.js";
 import { currentRoute, href } from "../route.js";
 import { useLayoutEffect, useRef } from "../third_party/hooks.js";
-import { badge, html } from "../widgets.js";
+import { html } from "../widgets.js";
 
 const EXCERPT_CHARACTERS = 600;
 
@@ -13,12 +13,6 @@ export const hrefHere = (changes) => href("board", { ...currentRoute().params, .
 /** Opens a record beside the list. @param {string} ref @param {Params} [keep] */
 export const recordLink = (ref, label = ref, keep = {}) =>
   html`<a class="key" href=${hrefHere({ ...keep, ref, links: "" })} aria-current=${currentRoute().params.ref === ref}>${visible(label)}</a>`;
-
-/** @param {Mark} mark */
-export function markBadge({ invalidated, rests_on_invalidated, rests_on_unknown }) {
-  if (invalidated) return badge("invalidated");
-  return rests_on_invalidated ? badge("rests_on_invalidated") : rests_on_unknown && badge("sources_unknown");
-}
 
 /** The start of a value. @param {Entry} entry */
 export function excerpt({ value, bytes }) {

@@ -6,9 +6,9 @@ import { number, shortRef, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { href, hrefOfRef } from "../route.js";
 import { h } from "../third_party/preact.js";
-import { age, badge, card, empty, html, refLink, show, valueBlock, warnings } from "../widgets.js";
+import { age, badge, card, empty, html, markBadge, refLink, show, valueBlock, warnings } from "../widgets.js";
 import { anyMatches } from "./keys.js";
-import { hrefHere, markBadge, recordLink, useFocusOn } from "./parts.js";
+import { hrefHere, recordLink, useFocusOn } from "./parts.js";
 
 /** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
 async function readMessage(get, ref) {

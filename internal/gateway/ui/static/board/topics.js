@@ -5,9 +5,9 @@ import { useLive, useSession } from "../live.js";
 import { href } from "../route.js";
 import { useRef } from "../third_party/hooks.js";
 import { h } from "../third_party/preact.js";
-import { age, card, empty, html, pager, show } from "../widgets.js";
+import { age, card, empty, html, markBadge, pager, show } from "../widgets.js";
 import { anyMatches, listKeys, narrowed, useVersions } from "./keys.js";
-import { excerpt, hrefHere, markBadge, recordLink, useFocusOn } from "./parts.js";
+import { excerpt, hrefHere, recordLink, useFocusOn } from "./parts.js";
 
 const TOPICS_SHOWN = 100;
 const FINDINGS_SHOWN = 20;

@@ -1,0 +1,112 @@
+package query
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// quietEvents is how many events are read in the hope that no citation must be followed.
+const quietEvents = 1024
+
+// invalidatedSources lists the invalidated records that the caller has relied on, if the invalidation or the use came after a rev.
+func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.InvalidatedSource) {
+	if n.b.Invalidations() == 0 || n.isQuietAfter(afterRev) {
+		return nil
+	}
+	var fresh, older []*boardpb.Invalidation
+	n.b.EachInvalidation(func(v *boardpb.Invalidation) bool {
+		switch {
+		case n.caller.wrote(v):
+		case v.Rev > afterRev:
+			fresh = append(fresh, v)
+		default:
+			older = append(older, v)
+		}
+		return true
+	})
+	usedIn, seen := map[string]string{}, map[string]bool{}
+	if len(fresh) > 0 {
+		n.findInHeldItems(afterRev, usedIn)
+	}
+	for _, v := range append(fresh, older...) {
+		n.eachCiting(v.Ref, seen, func(e *boardpb.Entry) {
+			if max(v.Rev, e.Rev) > afterRev && n.standsBy(e) {
+				usedIn[v.Ref] = strings.TrimPrefix(state.EntryRef(e), "kv:")
+			}
+		})
+	}
+	for _, ref := range slices.Sorted(maps.Keys(usedIn)) {
+		sources = append(sources, &wirepb.InvalidatedSource{Ref: strings.TrimPrefix(ref, "kv:"), By: n.b.Invalidation(ref).Author, UsedIn: usedIn[ref]})
+	}
+	return sources
+}
+
+// isQuietAfter tells that the feed proves that nothing was invalidated, and that the caller changed nothing, after a rev.
+func (n news) isQuietAfter(rev uint64) (quiet bool) {
+	left := quietEvents
+	n.b.PeekChangesBack(func(e *boardpb.Event) bool {
+		quiet, left = e.Rev <= rev, left-1
+		return !quiet && left > 0 && e.Kind != boardpb.Kind_KIND_INVALIDATE && e.Author != n.name
+	})
+	return quiet
+}
+
+// eachCiting visits what cites a record, directly or through others. It goes on only once from each record in seen,
+// so that all walks together take linear time.
+func (n news) eachCiting(ref string, seen map[string]bool, each func(*boardpb.Entry)) {
+	for queue := []string{ref}; len(queue) > 0; queue = queue[1:] {
+		n.b.CitedBy(queue[0], func(citing string) bool {
+			if e := n.b.EntryByRef(citing); e != nil {
+				each(e)
+			}
+			if !seen[citing] {
+				seen[citing], queue = true, append(queue, citing)
+			}
+			return true
+		})
+	}
+}
+
+// standsBy tells a marked record that the caller wrote, and that has not been replaced or withdrawn since.
+func (n news) standsBy(e *boardpb.Entry) bool {
+	if e.Triggered || !n.caller.wrote(e) || !n.b.Scope().Reaches(e.Key) {
+		return false
+	}
+	if m := n.b.Mark(e); m == nil || m.Invalidation != nil {
+		return false
+	}
+	if number, isMessage := state.MessageOf(e.Key); isMessage {
+		return n.b.SupersededBy(number) == 0
+	}
+	all := records{b: n.b}
+	return all.isCurrent(state.Ref{Key: e.Key, Number: e.Version}) || all.roleOf(e) == kindResult
+}
+
+// findInHeldItems notes what was invalidated under the caller's items while it worked. Their claims have told the rest.
+func (n news) findInHeldItems(afterRev uint64, usedIn map[string]string) {
+	var held []*boardpb.Lease
+	if n.b.Loop(n.loop).GetPrincipal() == n.name {
+		_, held, _, _ = board.LoopByID(n.b, n.loop, 0, "") // the loop exists
+	} else if n.caller.item.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
+		held = append(held, n.caller.item)
+	}
+	for _, l := range held {
+		if !l.Posted || !n.b.Scope().Reaches(l.Key) {
+			continue
+		}
+		eachInputMark(n.b, l, func(m *boardpb.Mark) {
+			whole := n.b.Mark(n.b.EntryByRef(m.Ref)) // m names only a few sources
+			for _, ref := range append([]string{m.Ref}, whole.GetRestsOn()...) {
+				if v := n.b.Invalidation(ref); v.GetRev() > afterRev && isSinceGrant(l, v) && !n.caller.wrote(v) {
+					usedIn[ref] = l.Key
+				}
+			}
+		})
+	}
+}
