@@ -41,6 +41,17 @@ export function blackboardTests() {
     assert.equal(await scoped.getByRole("alert").count(), 0);
   });
 
+  test("Board: an open list marks a value that is invalidated, and a search names the words without a hit", async (t) => {
+    const { call } = await incidentBoard("marks");
+    await call("append/facts/zebra", '"stripes"');
+    const page = await open(t, "marks/items?pattern=facts/zebra");
+    await see(page, "stripes");
+    await call("invalidate", '{"ref":"facts/zebra@1"}');
+    await see(page.locator(".preview"), "invalidated");
+    await go(page, "marks/board?text=stripes+giraffe");
+    await see(page, "These words matched nothing: giraffe.");
+  });
+
   test("Board: a search opens every kind of hit, and runs again only when asked", async (t) => {
     const { call } = await incidentBoard("finding");
     const page = await open(t, "finding/board?text=deadlock");

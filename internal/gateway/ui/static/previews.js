@@ -42,16 +42,25 @@ export function previewOf(preview) {
 /** @param {Matches} found */
 const signature = ({ matches }) => matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status]).join();
 
+/** An invalidation changes the marks of rows that stay the same. @param {Get} get @param {number} rev @param {string[]} [keys] */
+const mayBeInvalidatedAfter = (get, rev, keys) =>
+  get("events", { pattern: keys, kind: "invalidate", from_rev: rev + 1, limit: 1 }).then(
+    ({ events }) => events.length > 0,
+    () => true, // the board may no longer have those events
+  );
+
 /**
  * Searches with previews. The board records a read of each result and value shown, and that is itself a change,
- * so this asks for them again only when the rows are different.
- * @param {Get} get @param {Params} query @param {Matches} [previous] @returns {Promise<Matches>}
+ * so this asks for them again only when the rows or their marks are different.
+ * @param {Get} get @param {Params} query @param {Matches} [previous] @param {string[]} [keys] Those of the token. @returns {Promise<Matches>}
  */
-export async function searchWithPreviews(get, query, previous) {
+export async function searchWithPreviews(get, query, previous, keys) {
   if (!previous || (query.status && query.status !== "done")) return get("search", { ...query, count: true, previews: true });
   /** @type {Matches} */
   const found = await get("search", { ...query, count: true });
-  if (signature(found) !== signature(previous)) return { ...(await get("search", { ...query, previews: true })), total: found.total };
+  const changed =
+    signature(found) !== signature(previous) || (found.rev > previous.rev && (await mayBeInvalidatedAfter(get, previous.rev, keys)));
+  if (changed) return { ...(await get("search", { ...query, previews: true })), total: found.total };
   const matches = found.matches.map((match, i) => {
     const { input, result, value } = previous.matches[i];
     return { ...match, input, result, value };

@@ -26,7 +26,11 @@ export function Items() {
     ? {}
     : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };
   /** @type {Loaded<Matches>} */
-  const found = useLive((get, previous) => searchWithPreviews(get, { ...filter, after, limit: 50 }, previous), [filter, after], pace);
+  const found = useLive(
+    (get, previous) => searchWithPreviews(get, { ...filter, after, limit: 50 }, previous, session.me?.keys),
+    [filter, after],
+    pace,
+  );
   const hasQueue = !counts?.without.includes("lease");
   const example = found.data?.matches[0];
   return html`
