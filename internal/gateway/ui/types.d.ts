@@ -182,7 +182,7 @@ type Match = {
   result?: Preview;
   value?: Preview;
 };
-type Matches = { rev: number; matches: Match[]; total: number; next?: string };
+type Matches = { rev?: number; matches: Match[]; total: number; next?: string };
 type Mark = { invalidated?: { by: string; reason?: string }; rests_on_invalidated?: string[]; rests_on_unknown?: boolean };
 type Attachment = { name: string; size: number; sha256: string; ticket?: string };
 type Version = Mark & {

@@ -82,7 +82,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
   RAFTBOARD_IN, RAFTBOARD_OUT            the directories of this attempt's files, in TMPDIR
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
-  RAFTBOARD_INPUT_WARNINGS               a line for each problem with the inputs, such as an invalidation
+  RAFTBOARD_INPUT_WARNINGS               a line for each problem with the job's inputs
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
   RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited`,

@@ -59,7 +59,7 @@ export async function searchWithPreviews(get, query, previous, keys) {
   /** @type {Matches} */
   const found = await get("search", { ...query, count: true });
   const changed =
-    signature(found) !== signature(previous) || (found.rev > previous.rev && (await mayBeInvalidatedAfter(get, previous.rev, keys)));
+    signature(found) !== signature(previous) || (found.rev !== previous.rev && (await mayBeInvalidatedAfter(get, previous.rev ?? 0, keys)));
   if (changed) return { ...(await get("search", { ...query, previews: true })), total: found.total };
   const matches = found.matches.map((match, i) => {
     const { input, result, value } = previous.matches[i];
