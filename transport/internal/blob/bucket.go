@@ -1,9 +1,13 @@
 package blob
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5"
 	"crypto/x509"
+	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -12,16 +16,23 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"raftboard/internal/system/concurrent"
 )
+
+var errGarbled = errors.New("it has received other bytes than the node sent")
 
 type bucket struct {
 	core         *minio.Core
 	name, prefix string
+	identity     identity
+	expires      atomic.Bool // the last object that was written has an expiry date
 }
 
 func openBucket(location string) (*bucket, error) {
@@ -29,7 +40,8 @@ func openBucket(location string) (*bucket, error) {
 	if err := s3utils.CheckValidBucketName(name); err != nil || strings.Contains(name, ":") {
 		return nil, errors.New("s3:// must be followed by the name of a bucket, without a host or keys")
 	}
-	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	given := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
+	endpoint, err := url.Parse(cmp.Or(given, "https://s3.amazonaws.com"))
 	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("AWS_ENDPOINT_URL must be a URL without a path, such as https://s3.example.com:9000")
 	}
@@ -37,23 +49,23 @@ func openBucket(location string) (*bucket, error) {
 	if options.Transport, err = httpTransport(options.Secure); err != nil {
 		return nil, err
 	}
-	if options.Creds, err = awsCredentials(); err != nil {
-		return nil, err
-	}
-	core, err := minio.NewCore(endpoint.Host, options)
-	return &bucket{core, name, strings.Trim(prefix, "/")}, err
-}
-
-func awsCredentials() (*credentials.Credentials, error) {
-	id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
-	switch {
-	case id != "" && secret != "":
-		return credentials.NewStaticV4(id, secret, os.Getenv("AWS_SESSION_TOKEN")), nil
-	case id != "" || secret != "":
+	if (os.Getenv("AWS_ACCESS_KEY_ID") == "") != (os.Getenv("AWS_SECRET_ACCESS_KEY") == "") {
 		return nil, errors.New("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set")
 	}
-	role := &credentials.IAM{Client: &http.Client{Timeout: 3 * time.Second}}
-	return credentials.NewChainCredentials([]credentials.Provider{&credentials.FileAWSCredentials{}, role}), nil
+	b := &bucket{name: name, prefix: strings.Trim(prefix, "/")}
+	options.Creds = credentials.New(&b.identity)
+	if b.core, err = minio.NewCore(endpoint.Host, options); err == nil && given != "" {
+		b.keepHost(endpoint.Host)
+	}
+	return b, err
+}
+
+// keepHost stops the library from replacing a host of Amazon with one from its own table, which a private network may not reach.
+func (b *bucket) keepHost(host string) {
+	b.core.SetS3EnableDualstack(strings.Contains(host, "dualstack"))
+	if !strings.Contains(b.name, ".") { // the library refuses the setting below for such a name
+		b.core.SetS3TransferAccelerate(host) // despite its name, it only fixes the host
+	}
 }
 
 func httpTransport(secure bool) (*http.Transport, error) {
@@ -73,10 +85,58 @@ func httpTransport(secure bool) (*http.Transport, error) {
 	return transport, nil
 }
 
-// put makes one plain request. The library's multipart uploads take much memory, and some stores reject its checksums.
+// put makes one plain request. The library's multipart uploads take much memory, and some stores reject its trailing
+// checksums. So a stream, whose MD5 is known only at its end, is compared with what the store says it has received.
 func (b *bucket) put(ctx context.Context, name string, size int64, data io.Reader) error {
-	_, err := b.core.PutObject(ctx, b.name, path.Join(b.prefix, name), data, size, "", "", minio.PutObjectOptions{DisableContentSha256: true})
-	return translate(err)
+	hash := md5.New()
+	var info minio.UploadInfo
+	var err error
+	if whole, is := data.(*bytes.Reader); is {
+		_, _ = whole.WriteTo(hash) // neither side can fail
+		info, err = b.sendWhole(ctx, name, whole, base64.StdEncoding.EncodeToString(hash.Sum(nil)))
+	} else {
+		info, err = b.send(ctx, name, size, io.TeeReader(data, hash), "")
+	}
+	if err != nil {
+		return translate(err)
+	}
+	b.expires.Store(!info.Expiration.IsZero())
+	if strings.EqualFold(info.ETag, hex.EncodeToString(hash.Sum(nil))) {
+		return nil
+	}
+	return b.readBack(ctx, name, hash.Sum(nil)) // with some kinds of encryption, the ETag is no MD5
+}
+
+func (b *bucket) send(ctx context.Context, name string, size int64, data io.Reader, md5Base64 string) (minio.UploadInfo, error) {
+	return b.core.PutObject(ctx, b.name, path.Join(b.prefix, name), data, size, md5Base64, "", minio.PutObjectOptions{DisableContentSha256: true})
+}
+
+// sendWhole outlasts a limit of one write a second to each name, which the library's own retries are too quick for.
+func (b *bucket) sendWhole(ctx context.Context, name string, data *bytes.Reader, md5Base64 string) (minio.UploadInfo, error) {
+	for try := 1; ; try++ {
+		info, err := b.send(ctx, name, data.Size(), io.NewSectionReader(data, 0, data.Size()), md5Base64)
+		answer := minio.ToErrorResponse(err)
+		mayPass := answer.StatusCode == http.StatusTooManyRequests || answer.Code == "SlowDown" || answer.Code == "BadDigest"
+		if !mayPass || try == 3 || concurrent.Sleep(ctx, time.Second) != nil {
+			return info, err
+		}
+	}
+}
+
+func (b *bucket) readBack(ctx context.Context, name string, sent []byte) error {
+	hash := md5.New()
+	body, err := b.get(ctx, name, 0)
+	if err == nil {
+		_, err = io.Copy(hash, body)
+		err = errors.Join(err, body.Close())
+	}
+	if err != nil { // not wrapped, because ErrMissing would blame a file instead of the store
+		return errors.New("a new object cannot be read back: " + err.Error())
+	}
+	if !bytes.Equal(hash.Sum(nil), sent) {
+		return errGarbled
+	}
+	return nil
 }
 
 func (b *bucket) get(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {

@@ -66,6 +66,20 @@ func (s *Store) IsDirectory() bool {
 	return is
 }
 
+// Identity says as whom the node signs in to a bucket, and why. It is "" before the first request, and for a directory.
+func (s *Store) Identity() (text string) {
+	if b, is := s.backend.(*bucket); is {
+		text, _ = b.identity.text.Load().(string)
+	}
+	return text
+}
+
+// Expires tells whether a bucket has announced that a lifecycle rule will delete the object that was written last.
+func (s *Store) Expires() bool {
+	b, is := s.backend.(*bucket)
+	return is && b.expires.Load()
+}
+
 // step runs one call of the backend. It leaves the call behind if that takes too long, or if ctx ends.
 func step[T any](ctx context.Context, s *Store, call func(context.Context) (T, error)) (none T, _ error) {
 	if s.stuck.Load() >= maxStuck {
