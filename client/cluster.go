@@ -56,10 +56,17 @@ func (cl *Cluster) Add(ctx context.Context, name string) (*wirepb.AddResponse, e
 	})
 }
 
-// Remove takes a node, by id or name, out of the cluster.
+// Remove takes a node, by id or name, out of the cluster. It is refused if the node answers and has the only copy of an attached file.
 func (cl *Cluster) Remove(ctx context.Context, node string) (*wirepb.RemoveResponse, error) {
 	return ask(ctx, cl.c, false, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.RemoveResponse, error) {
 		return s.Remove(ctx, &wirepb.RemoveRequest{Id: node})
+	})
+}
+
+// ForceRemove is Remove, even if the cluster loses attached files. The answer names the folder that has them.
+func (cl *Cluster) ForceRemove(ctx context.Context, node string) (*wirepb.RemoveResponse, error) {
+	return ask(ctx, cl.c, false, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.RemoveResponse, error) {
+		return s.Remove(ctx, &wirepb.RemoveRequest{Id: node, AbandonFiles: true})
 	})
 }
 

@@ -79,7 +79,8 @@ func (s *Server) assembleAPI() (err error) {
 	if err := s.assembleAttachments(); err != nil {
 		return err
 	}
-	cluster := &grpcapi.ClusterFace{Member: s.member, Auth: callers, Service: s.service, Monitor: s.monitor, Links: s.enlist.Links, Logger: logger}
+	cluster := &grpcapi.ClusterFace{Member: s.member, Auth: callers, Service: s.service, Monitor: s.monitor, Links: s.enlist.Links, Logger: logger,
+		Attachments: s.monitor.Attachments}
 
 	s.grpcServer, s.health = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams()), health.NewServer()
 	boards := &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches,
@@ -88,7 +89,7 @@ func (s *Server) assembleAPI() (err error) {
 	wirepb.RegisterAttachmentsServer(s.grpcServer, &grpcapi.AttachmentsFace{Board: boards, Attachments: s.monitor.Attachments})
 	wirepb.RegisterClusterServer(s.grpcServer, cluster)
 	wirepb.RegisterPeerServer(s.grpcServer, &grpcapi.PeerFace{Handler: s.enlist.Handler(), Member: s.member, Service: s.service,
-		Monitor: s.monitor, Metrics: s.metrics})
+		Monitor: s.monitor, Metrics: s.metrics, Attachments: s.monitor.Attachments})
 	s.assembleEnrollment(cluster, callers)
 	healthpb.RegisterHealthServer(s.grpcServer, s.health)
 	reflection.Register(s.grpcServer)

@@ -37,6 +37,7 @@ func attachmentStore(s *wirepb.AttachmentStoreState) Object {
 	o := Obj("location", s.Location, "configured", s.Configured, "files", s.Files, "bytes", s.Bytes)
 	o.AddSet("problem", s.Problem)
 	o.AddSet("detail", s.Detail)
+	o.AddSet("identity", s.Identity)
 	return o
 }
 

@@ -43,6 +43,9 @@ func Status(s *wirepb.StatusResponse) Object {
 	o.Add("leaderships", terms)
 	o.Add("recent_elections", s.GetRecentElections())
 	o.Add("warnings", append([]string{}, s.GetWarnings()...))
+	if len(s.GetNotes()) > 0 {
+		o.Add("notes", s.Notes)
+	}
 	return o
 }
 

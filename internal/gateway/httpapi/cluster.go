@@ -14,7 +14,7 @@ func clusterRoutes() group {
 		{method: "GET", path: "/v1/cluster", id: "getCluster", summary: "Show the leader, the nodes and any warnings",
 			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
 				level:int level_held_by:[string] memory?:MemoryBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]
-				recent_elections:int admits_nodes?:bool attachment_grace_ms?:int`},
+				recent_elections:int admits_nodes?:bool attachment_grace_ms?:int notes?:[string]`},
 		{method: "POST", path: "/v1/cluster/step-down", id: "stepDown", summary: "Make the leader hand over to another node (operator)",
 			handler: handle(stepDown), answer: "outcome"},
 		{method: "PUT", path: "/v1/cluster/memory-budget", id: "setMemoryBudget", summary: "Set how much memory all boards together may take (operator)",
@@ -27,7 +27,7 @@ func clusterRoutes() group {
 			snapshot_index:int last_contact_ms:int state_bytes:int log_bytes:int disk_free_bytes:int oldest_log_ms:int last_restore_ms:int
 			slowest_store_ms:int snapshots_sent:int uptime_ms:int watchers:int sessions:int admission_refused:int digest? digest_index?:int
 			note? max_level?:int memory_bytes?:int backups?:Backups round_trips?:[RoundTrip] attachments?:AttachmentStore`,
-		"AttachmentStore": "location configured:bool files:int bytes:int problem? detail?",
+		"AttachmentStore": "location configured:bool files:int bytes:int problem? detail? identity?",
 		"RoundTrip":       "node_id reachable:bool ms?:number",
 		"Backups":         "every_ms:int keep:int directory files:int newest?:BackupFile failure?",
 		"BackupFile":      "file time age_ms:int bytes:int",

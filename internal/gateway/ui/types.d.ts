@@ -318,6 +318,7 @@ type Cluster = {
   voters: number;
   can_lose: number;
   recent_elections: number;
+  notes?: string[];
   term: number;
   level: number;
   leader?: { name: string };

@@ -92,8 +92,11 @@ func (s *Service) prepareCheck(ctx context.Context, actor *boardpb.Actor, reques
 		// If another node still sees the files, only this one has lost its mount.
 		if err = s.askAndCompare(ctx); !errors.Is(err, errNotShared) {
 			s.Logger.Warn("an operator has accepted a store that lacks the cluster's files", "store", s.Store.Location, "by", actor.Principal)
-			err = s.Store.Put(ctx, s.markerName(), []byte(markerText))
+			err = s.putMarker(ctx)
 		}
+	}
+	if err == nil && request.AcceptStore {
+		err = s.acceptHistory(ctx, view, actor.Principal)
 	}
 	return view, boards, err
 }

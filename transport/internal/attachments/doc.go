@@ -7,6 +7,7 @@
 //	CLUSTER/files/SHA256/UPLOAD             the manifest of a file: its parts, with a checksum for each block
 //	CLUSTER/nodes/NODE                      a random text, by which the other nodes see that they share the store
 //	CLUSTER/store                           a marker, which tells a lost file from a wrong or unmounted store
+//	CLUSTER/history                         how far the leader has come, which gives a copy of the cluster away
 //
 // No part is ever written twice, so a node that wakes up late cannot change a file. The log records an upload before
 // its first byte is stored, and discards it before its first byte is deleted. So nothing is deleted by age or by a listing

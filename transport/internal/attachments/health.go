@@ -22,7 +22,10 @@ import (
 const (
 	goodFor      = 5 * time.Second        // a test that has passed is not repeated so soon
 	statusWait   = 300 * time.Millisecond // after this, a status shows the last result of a test
-	failureShown = 10 * time.Minute       // a failed upload stays in the status so long, unless one succeeds
+	failureShown = 10 * time.Minute       // the status mentions a failed upload so long, unless one succeeds
+	leastOutage  = 10 * time.Second       // a single failed upload counts as a problem so long
+	rewriteEvery = 5 * time.Minute        // a bucket charges for each write of a proof or a mark, and may keep every version
+	proofMargin  = 5 * time.Second        // for the time that a proof takes to reach the node that asked for it
 	markerText   = "This directory holds the attachments of a raftboard cluster.\n"
 )
 
@@ -31,12 +34,15 @@ var (
 	errNotShared  = errors.New("the nodes do not share a store for attachments")
 )
 
-// health is what a node knows of its store. It is tested only when somebody asks, so an idle cluster sends nothing.
+// health is what a node knows of its store. It is tested only when somebody asks.
 type health struct {
 	own, shared cachedTest
+	marking     cachedTest
+	identity    string // as last logged; only the probe uses it
 	runID       string
 	started     time.Time
-	proved      atomic.Pointer[proof] // nil unless the last probe has written one
+	proved      atomic.Pointer[proof] // nil unless the last probe has written or found one
+	outdated    atomic.Pointer[proof] // the next probe replaces this one
 	sharers     sync.Map              // the ids of the nodes whose proofs this one has found
 	failure     atomic.Pointer[uploadFailure]
 }
@@ -49,9 +55,15 @@ type proof struct {
 
 // uploadFailure is kept because a store that refuses files may still take the few bytes of a probe.
 type uploadFailure struct {
-	err   error
-	at    time.Time
-	bytes uint64 // that the cluster had stored. If they change, another node has stored a file or made room
+	err       error
+	since, at time.Time // of the first and the last in a row
+	bytes     uint64    // that the cluster had stored. If they change, another node has stored a file or made room
+}
+
+// isOutage grows more patient with a row of failures, because the workers wait ever longer between their tries.
+// A cluster that was never given a store has no outage.
+func (f *uploadFailure) isOutage() bool {
+	return f != nil && !errors.Is(f.err, errNotShared) && time.Since(f.at) < max(leastOutage, 2*f.at.Sub(f.since))
 }
 
 // cachedTest runs a test for one caller at a time, and lets the others share its result.
@@ -155,21 +167,46 @@ func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool,
 }
 
 func (s *Service) probe(ctx context.Context) error {
-	_, err := s.findMarker(ctx, s.node().View())
-	next := &proof{fmt.Sprintf("%s.%020d", s.runID, time.Since(s.started)), time.Now()}
-	if err == nil {
-		err = s.Store.Put(ctx, s.proofName(s.Member.Self.Id), []byte(next.text))
-	}
-	if err != nil {
-		next = nil
-	}
+	next, err := s.prove(ctx)
 	s.proved.Store(next)
+	if identity := s.Store.Identity(); identity != s.identity {
+		s.identity = identity
+		s.Logger.Info("the node has chosen its identity for the bucket", "store", s.Store.Location, "identity", identity)
+	}
 	if failedBefore := s.own.last() != nil; err != nil && !failedBefore && ctx.Err() == nil {
 		s.Logger.Error("the store cannot be used", "store", s.Store.Location, "error", err)
 	} else if err == nil && failedBefore {
 		s.Logger.Info("the store works again", "store", s.Store.Location)
 	}
 	return err
+}
+
+// prove reads the last proof back, and writes another only if that is needed.
+func (s *Service) prove(ctx context.Context) (*proof, error) {
+	if _, err := s.findMarker(ctx, s.node().View()); err != nil {
+		return nil, err
+	}
+	name := s.proofName(s.Member.Self.Id)
+	if last := s.proved.Load(); last != nil && last != s.outdated.Load() && time.Since(last.at) < rewriteEvery {
+		if found, err := s.Store.Get(ctx, name); err == nil && string(found) == last.text {
+			return last, nil
+		}
+	}
+	next := &proof{fmt.Sprintf("%s.%020d", s.runID, time.Since(s.started)), time.Now()}
+	if err := s.Store.Put(ctx, name, []byte(next.text)); err != nil {
+		return nil, err
+	}
+	return next, nil
+}
+
+// RenewProof makes the next probe write, unless the last proof is clearly younger than maxAge.
+func (s *Service) RenewProof(maxAge time.Duration) {
+	if last := s.proved.Load(); last != nil && time.Since(last.at)+proofMargin > maxAge {
+		s.outdated.Store(last)
+		if time.Since(last.at) >= goodFor {
+			s.own.expire()
+		}
+	}
 }
 
 func withoutStore(nodeName string) error {
@@ -208,6 +245,7 @@ func (s *Service) compare(ctx context.Context, uptime time.Duration, nodes []*wi
 		text, ageText, _ := strings.Cut(store.Proof, " ")
 		if runID, _, _ := strings.Cut(text, "."); !strings.HasPrefix(string(found), runID) || string(found) < text {
 			s.sharers.Delete(n.Id)
+			s.RenewProof(0) // that node may have a copy of this store, with the last proof
 			return fmt.Errorf("%w: node %s does not find in %s what node %s wrote to %s", errNotShared, s.Member.Self.Name, s.Store.Location, n.Name, store.Location)
 		}
 		// A proof from before this node's start may have been copied with the store.
@@ -239,9 +277,22 @@ func (s *Service) prepareWrite(ctx context.Context, view *state.View) error {
 		err = s.shared.result(ctx)
 	}
 	if err == nil && !marked {
-		err = s.Store.Put(ctx, s.markerName(), []byte(markerText))
+		s.marking.expire()
+		err = s.marking.result(ctx)
 	}
 	return err
+}
+
+// putMarker may race with other nodes, of which a bucket may let only one write.
+func (s *Service) putMarker(ctx context.Context) error {
+	exists := func() bool { _, err := s.Store.Get(ctx, s.markerName()); return err == nil }
+	if exists() {
+		return nil
+	}
+	if err := s.Store.Put(ctx, s.markerName(), []byte(markerText)); err != nil && !exists() {
+		return err
+	}
+	return nil
 }
 
 func (s *Service) storeRefusal(err error) *boardpb.Result {
@@ -264,28 +315,35 @@ func (s *Service) storeRefusal(err error) *boardpb.Result {
 		r.Field, r.Hint = "down", "try again later; an operator must check that the directory is mounted, and that the node's user may write to it"
 	default:
 		r.Field, r.Hint = "down", "try again later; an operator must check the store, its room, the bucket and the node's AWS variables"
+		if identity := s.Store.Identity(); identity != "" {
+			r.Message += " (its identity is " + identity + ")"
+		}
 	}
 	return r
 }
 
-// InUse tells whether the store matters: somebody has named one, or has tried to store files.
+// InUse tells whether the store matters: somebody has named one, or has stored files or tried to.
 func (s *Service) InUse() bool {
 	if s == nil || s.node() == nil {
 		return false
 	}
 	files, _ := s.node().View().StoredTotals()
-	return s.Configured || files > 0 || s.own.last() != nil || s.recentFailure() != nil
+	return s.Configured || files > 0 || s.own.last() != nil || s.recentFailure().isOutage()
 }
 
 func (s *Service) noteFailure(err error) {
 	_, bytes := s.node().View().StoredTotals()
-	s.failure.Store(&uploadFailure{err, time.Now(), bytes})
+	failure := &uploadFailure{err, time.Now(), time.Now(), bytes}
+	if earlier := s.recentFailure(); earlier != nil {
+		failure.since = earlier.since
+	}
+	s.failure.Store(failure)
 }
 
-func (s *Service) recentFailure() error {
+func (s *Service) recentFailure() *uploadFailure {
 	_, bytes := s.node().View().StoredTotals()
 	if f := s.failure.Load(); f != nil && f.bytes == bytes && time.Since(f.at) < failureShown {
-		return f.err
+		return f
 	}
 	return nil
 }
@@ -297,10 +355,24 @@ func (s *Service) State() *wirepb.AttachmentStoreState {
 	}
 	shown := &wirepb.AttachmentStoreState{Location: s.Store.Location, Configured: s.Configured, Detail: s.lossWarning()}
 	shown.Files, shown.Bytes = s.node().View().StoredTotals()
+	var outage error
+	if f := s.recentFailure(); f.isOutage() {
+		outage = f.err
+	} else if f != nil {
+		r := s.storeRefusal(f.err)
+		shown.RefusedUpload = r.Message + "; " + r.Hint
+	}
+	if s.history.forked.Load() && s.node().IsLeader() {
+		shown.Risks = append(shown.Risks, forkedWarning)
+	}
 	if !s.InUse() {
 		return shown
 	}
 	s.own.awaitBriefly()
+	shown.Identity = s.Store.Identity()
+	if s.Store.Expires() {
+		shown.Risks = append(shown.Risks, "a lifecycle rule of the bucket will delete the attached files in "+s.Store.Location+"; limit that rule to another prefix")
+	}
 	if p := s.proved.Load(); p != nil {
 		shown.Proof = p.text + " " + time.Since(p.at).String()
 	}
@@ -308,7 +380,7 @@ func (s *Service) State() *wirepb.AttachmentStoreState {
 	if !errors.Is(apart, errNotShared) {
 		apart = nil
 	}
-	if err := cmp.Or(s.own.last(), s.own.overdue(), apart, s.recentFailure()); err != nil {
+	if err := cmp.Or(s.own.last(), s.own.overdue(), apart, outage); err != nil {
 		r := s.storeRefusal(err)
 		shown.Problem, shown.Detail = r.Field, r.Message+"; "+r.Hint
 	}

@@ -49,6 +49,7 @@ type Service struct {
 	transfers *limits.Gate
 	lost      atomic.Uint64
 	losses    losses
+	history   history
 	sweeping  cachedTest
 	nextSweep time.Time // only sweeping uses it
 }
@@ -59,6 +60,7 @@ func New(ctx context.Context, cfg Config) *Service {
 	s.runID, s.started = randomID(), time.Now()
 	s.own.run = func() error { return s.probe(ctx) }
 	s.shared.run = func() error { return s.askAndCompare(ctx) }
+	s.marking.run = func() error { return s.putMarker(ctx) }
 	s.sweeping.run = func() error { return s.sweepOnce(ctx) }
 	s.losses.recheck.run = func() error { return s.recheckLosses(ctx) }
 	return s
@@ -161,6 +163,7 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 	case refusalIn(err) != nil:
 		return refusalIn(err)
 	default:
+		s.RenewProof(0) // the store may refuse only writes
 		if s.own.expire(); errors.Is(err, blob.ErrSilent) {
 			s.own.set(err) // later transfers wait for a probe instead, and only briefly
 		}

@@ -33,7 +33,17 @@ func (s *Service) Run(ctx context.Context) {
 	defer running.Wait()
 	running.Go(func() { s.copyLoop(ctx) })
 	running.Go(func() {
-		s.whileLeading(ctx, "delete files", func(view *state.View) (time.Duration, error) { return 0, s.deleteDiscarded(ctx, view) })
+		s.whileLeading(ctx, "delete files", func(view *state.View) (time.Duration, error) {
+			discarded := slices.DeleteFunc(slices.Collect(view.Uploads()), func(u *boardpb.Upload) bool { return !u.Discarded })
+			if len(discarded) > 0 {
+				return readMarkEvery, s.deleteDiscarded(ctx, view, discarded)
+			}
+			if files, _ := view.StoredTotals(); files == 0 && !s.history.forked.Load() {
+				return 0, nil
+			}
+			_, err := s.ownsStore(ctx)
+			return readMarkEvery, err
+		})
 	})
 
 	var applied uint64
@@ -107,13 +117,17 @@ func (s *Service) sweepOnce(ctx context.Context) error {
 	return s.proposeSweeps(ctx, sweeps...)
 }
 
-func (s *Service) deleteDiscarded(ctx context.Context, view *state.View) error {
-	discarded := slices.DeleteFunc(slices.Collect(view.Uploads()), func(u *boardpb.Upload) bool { return !u.Discarded })
+func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discarded []*boardpb.Upload) error {
 	var failed error
 	for batch := range slices.Chunk(discarded, sweepBatch) {
-		// In the wrong store, every deletion would seem to work, and the bytes would stay for ever.
-		if found, err := s.findMarker(ctx, view); !found && slices.ContainsFunc(batch, func(u *boardpb.Upload) bool { return u.Owner == s.clusterID() }) {
-			return cmp.Or(err, errWrongStore)
+		if slices.ContainsFunc(batch, func(u *boardpb.Upload) bool { return u.Owner == s.clusterID() }) {
+			// In the wrong store, every deletion would seem to work, and the bytes would stay for ever.
+			if found, err := s.findMarker(ctx, view); !found {
+				return cmp.Or(err, errWrongStore)
+			}
+			if owns, err := s.ownsStore(ctx); !owns {
+				return err
+			}
 		}
 		errs := make([]error, len(batch))
 		_ = concurrent.Each(len(batch), callsAtOnce, func(i int) error { // one that cannot be deleted must not keep the others

@@ -55,6 +55,7 @@ type Schedule struct {
 
 	mu        sync.Mutex // only Run changes the fields below, and it never holds the lock while it uses the disk
 	newest    file       // verified; without a name if there is none
+	oldest    file
 	files     int
 	failure   string
 	busySince time.Time // zero while it waits
@@ -70,6 +71,7 @@ func (s *Schedule) State() *wirepb.BackupState {
 	state := &wirepb.BackupState{EveryMs: s.Every.Milliseconds(), Keep: uint32(s.Keep), Directory: s.Dir, Files: uint32(s.files), Failure: s.failure}
 	if s.newest.name != "" {
 		state.NewestFile, state.NewestWallMs, state.NewestBytes = s.newest.name, s.newest.taken.UnixMilli(), s.newest.bytes
+		state.OldestFile, state.OldestWallMs = s.oldest.name, s.oldest.taken.UnixMilli()
 	}
 	if busy := time.Since(s.busySince); !s.busySince.IsZero() && busy > overdueAfter {
 		state.Failure = fmt.Sprintf("it is overdue, and has not finished after %d minutes: check that the volume of %s responds",
@@ -206,7 +208,11 @@ func (s *Schedule) take(ctx context.Context, src Source) error {
 // retain makes a verified file the newest, and removes what it replaces.
 func (s *Schedule) retain(newest file, older []file) {
 	remain, err := s.prune(older)
-	s.update(func() { s.newest, s.files, s.failure = newest, remain+1, "" })
+	oldest := newest
+	if kept := min(s.Keep-1, len(older)); kept > 0 {
+		oldest = older[kept-1]
+	}
+	s.update(func() { s.newest, s.oldest, s.files, s.failure = newest, oldest, remain+1, "" })
 	if err != nil {
 		s.failed(fmt.Errorf("its file is whole, but an old one cannot be removed: %w; delete that one yourself", err))
 	}

@@ -20,6 +20,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/system/concurrent"
 	"raftboard/node"
+	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/peer"
@@ -50,6 +51,8 @@ type ClusterFace struct {
 	Monitor reporter
 	Links   *peer.Links
 	Logger  hclog.Logger
+
+	Attachments *attachments.Service
 }
 
 // operator resolves who calls and requires the operator role.
@@ -176,7 +179,18 @@ func (f *ClusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wir
 }
 
 func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
+	if _, err := f.operator(ctx); err != nil {
+		return nil, err
+	}
+	folder, refused := f.Attachments.BeforeRemoval(ctx, request.Id)
+	if refused != nil && !request.AbandonFiles {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
 	answer := &wirepb.RemoveResponse{Message: fmt.Sprintf("node %s is removed; its data directory is of no more use", request.Id)}
+	if folder != "" {
+		answer.Message = fmt.Sprintf("node %s is removed; keep %s until `raftboard attachments check --verify` passes without it, "+
+			"because it may hold the only copy of attached files", request.Id, folder)
+	}
 	return answer, onLeader(ctx, f, wirepb.Cluster_Remove_FullMethodName, request.Id, wirepb.ClusterClient.Remove, request,
 		func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, request.Id) })
 }

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/internal/testing/planted"
 	"raftboard/node"
+	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/peer"
@@ -32,6 +33,8 @@ type PeerFace struct {
 	Service panicReporter
 	Monitor interface{ OwnState() *wirepb.NodeState }
 	Metrics *metrics.Metrics
+
+	Attachments *attachments.Service
 }
 
 // Fence answers the index that a follower's read has to reach (RAFT, the read fence).
@@ -61,10 +64,11 @@ func (f *PeerFace) Digest(ctx context.Context, request *wirepb.DigestRequest) (*
 }
 
 // NodeStatus answers this node's own row of `status`.
-func (f *PeerFace) NodeStatus(ctx context.Context, _ *wirepb.NodeStatusRequest) (*wirepb.NodeStatusResponse, error) {
+func (f *PeerFace) NodeStatus(ctx context.Context, request *wirepb.NodeStatusRequest) (*wirepb.NodeStatusResponse, error) {
 	if _, err := f.CheckCaller(ctx); err != nil {
 		return nil, err
 	}
+	f.Attachments.RenewProof(time.Duration(request.UptimeMs) * time.Millisecond)
 	return &wirepb.NodeStatusResponse{State: f.Monitor.OwnState()}, nil
 }
 

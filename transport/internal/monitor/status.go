@@ -127,6 +127,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 			answer.Warnings = append(answer.Warnings, state.CertificateWarning)
 		}
 	}
+	answer.Notes = slices.Concat(graceNotes(view, answer.Nodes), refusedUploadNotes(answer.Nodes))
 	s.judge(answer, voters, local)
 	return answer
 }

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -44,7 +45,7 @@ func (p *Links) State(ctx context.Context, id string) (*wirepb.NodeState, error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.patience(id))
 	defer cancel()
-	answer, err := peer.NodeStatus(p.sign(ctx), &wirepb.NodeStatusRequest{})
+	answer, err := peer.NodeStatus(p.sign(ctx), &wirepb.NodeStatusRequest{UptimeMs: time.Since(p.started).Milliseconds()})
 	if err != nil {
 		return nil, err
 	}

@@ -32,6 +32,7 @@ const (
 // needed, made anew when the address book has another address.
 type Links struct {
 	self    string
+	started time.Time
 	cluster func() string
 	book    *AddressBook
 	wire    *wire.Wire
@@ -54,7 +55,7 @@ type peerLink struct {
 }
 
 func newPeerLinks(self string, cluster func() string, roundTrips func() map[string]time.Duration, book *AddressBook, wire *wire.Wire) *Links {
-	return &Links{self: self, cluster: cluster, book: book, wire: wire, links: map[string]*peerLink{},
+	return &Links{self: self, started: time.Now(), cluster: cluster, book: book, wire: wire, links: map[string]*peerLink{},
 		roundTrips: roundTrips, greetings: map[string]greeting{}}
 }
 

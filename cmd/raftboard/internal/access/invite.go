@@ -147,7 +147,30 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 	if len(f.addresses) > 0 {
 		a.warnOfUncertified(ctx, f.addresses)
 	}
+	if f.node {
+		a.explainStore(ctx)
+	}
 	return nil
+}
+
+// explainStore says what a new node means for attached files, whose bytes the cluster does not replicate.
+func (a *app) explainStore(ctx context.Context) {
+	status, err := a.remote.Conn.Cluster().Status(ctx, true)
+	if err != nil {
+		a.console.Warn("note: the store of attachments was not checked: %v", err)
+	}
+	for _, n := range status.GetNodes() {
+		switch store := n.GetAttachments(); {
+		case store == nil:
+		case store.Configured:
+			a.console.Warn("Each new node must also share the store of attached files: --attachments %s", hint.Quote(store.Location))
+		case store.Files > 0:
+			a.console.WarnOfLoss("warning: the cluster has %s, but node %s uses its own folder %s, which new nodes neither read nor copy: "+
+				"first move the files to a store that every node names in --attachments (docs/nodes.md)", cli.CountOf(store.Files, "attached file"), n.Name, store.Location)
+		default:
+			a.console.Warn("Several nodes take attached files only if all have the same --attachments, a bucket or a shared directory.")
+		}
+	}
 }
 
 // warnOfUncertified does not refuse, because the same string works once a node has been restarted with the name.

@@ -42,7 +42,7 @@ restore into a new cluster, it also copies the files that the store has under th
 			return cmp.Or(a.console.Out.Print(view), a.lostFiles("", total.Problems))
 		}})
 	check.Flags().BoolVar(&request.Verify, "verify", false, "also read every byte, and compare it with its checksum")
-	check.Flags().BoolVar(&request.AcceptStore, "accept-store", false, "use this store from now on, although it is not the one that had the cluster's files")
+	check.Flags().BoolVar(&request.AcceptStore, "accept-store", false, "use this store from now on, although it lacks the cluster's files or a copy of the cluster has used it")
 	check.ValidArgsFunction = a.completer.Boards
 	return cli.Noun(cli.Verb{Use: "attachments", Short: "Check the store that holds the attached files",
 		Long:    `post, set, append, complete and edit attach files with --attach. get and results fetch them with --download.`,

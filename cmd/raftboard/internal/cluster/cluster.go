@@ -63,6 +63,7 @@ raftboard status --check`,
 func (a *app) status(ctx context.Context, f statusFlags) error {
 	s, err := a.remote.AskStatus(ctx, f.local)
 	if f.check {
+		defer a.printNotes(s)
 		return a.checkStatus(s, err)
 	}
 	if err != nil {
@@ -181,7 +182,14 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	for _, warning := range s.GetWarnings() {
 		a.console.Warn("warning: %s", warning)
 	}
+	a.printNotes(s)
 	return nil
+}
+
+func (a *app) printNotes(s *wirepb.StatusResponse) {
+	for _, note := range s.GetNotes() {
+		a.console.Warn("note: %s", note)
+	}
 }
 
 // stuckHolds names leases that ran out and that nobody took since.

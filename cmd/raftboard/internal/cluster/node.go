@@ -78,6 +78,7 @@ func (a *app) nodeAddCommand() *cobra.Command {
 
 func (a *app) nodeRemoveCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
+	var force bool
 	c := cli.Leaf(cli.Verb{Use: "remove NODE", Short: "Remove a node, by name or id, from the cluster for good",
 		Example: `raftboard node remove n3 --dry-run`,
 		Args:    cobra.ExactArgs(1),
@@ -86,11 +87,16 @@ func (a *app) nodeRemoveCommand() *cobra.Command {
 				return err
 			}
 			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
-				r, err := c.Remove(ctx, args[0])
+				remove := c.Remove
+				if force {
+					remove = c.ForceRemove
+				}
+				r, err := remove(ctx, args[0])
 				return r.GetMessage(), err
 			})
 		}})
 	yes.Declare(c.Flags())
+	c.Flags().BoolVar(&force, "force", false, "remove the node even if it has the only copy of attached files")
 	return c
 }
 

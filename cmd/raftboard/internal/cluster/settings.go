@@ -54,6 +54,13 @@ raftboard node settings grace=10s memory_budget=auto`,
 			if err != nil {
 				return cli.Refused(err)
 			}
+			if keepFiles > 0 {
+				status, err := c.Status(ctx, false)
+				if err != nil {
+					a.console.Warn("note: the grace period is set, but was not compared with the age of the backups: %v", err)
+				}
+				a.printNotes(status)
+			}
 			o := jsonform.Obj("grace_ms", s.GetGraceMs(), "level", s.GetLevel())
 			text := fmt.Sprintf("grace=%v\nlevel=%d", time.Duration(s.GetGraceMs())*time.Millisecond, s.GetLevel())
 			if m := s.GetMemory(); m != nil {

@@ -12,7 +12,7 @@ import (
 
 // storeLine is the line of status that shows the store of attachments, or "" if nobody has named or used one.
 func storeLine(s *wirepb.StatusResponse) string {
-	var places, problems []string
+	var places, identities, problems []string
 	var files, bytes uint64
 	inUse := false
 	for _, n := range s.GetNodes() {
@@ -21,6 +21,9 @@ func storeLine(s *wirepb.StatusResponse) string {
 		if place := store.GetLocation(); place != "" && !slices.Contains(places, place) {
 			places = append(places, place)
 		}
+		if identity := "identity: " + store.GetIdentity(); store.GetIdentity() != "" && !slices.Contains(identities, identity) {
+			identities = append(identities, identity)
+		}
 		if store.GetProblem() != "" {
 			problems = append(problems, n.GetName()+": "+strings.ReplaceAll(store.Problem, "_", " "))
 		}
@@ -28,5 +31,5 @@ func storeLine(s *wirepb.StatusResponse) string {
 	if !inUse && files == 0 {
 		return ""
 	}
-	return strings.Join(slices.Concat([]string{fmt.Sprintf("ATTACHMENTS %s (%s)", cli.CountOf(files, "file"), render.Bytes(bytes))}, places, problems), "   ")
+	return strings.Join(slices.Concat([]string{fmt.Sprintf("ATTACHMENTS %s (%s)", cli.CountOf(files, "file"), render.Bytes(bytes))}, places, problems, identities), "   ")
 }

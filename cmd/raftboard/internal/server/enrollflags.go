@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -95,6 +96,10 @@ func (f *serveFlags) sayNextStep(*transport.Server) {
 	}
 	f.cfg.Logger.Info("this is a new cluster; on this machine, invite its nodes and its people",
 		"nodes", "raftboard invite --node"+flag, "people", "raftboard invite NAME --role operator,supervisor,orchestrator"+flag)
+	if f.cfg.Attachments == "" {
+		f.cfg.Logger.Info("attached files stay on this machine, and are refused once a second node has joined", "store", filepath.Join(f.cfg.DataDir, "attachments"),
+			"hint", "start every node with the same --attachments s3://BUCKET/PREFIX, or a directory that all of them mount")
+	}
 }
 
 // readJoinString takes a string out of --join, which also takes addresses. A node that has joined needs none, so its file may be gone.

@@ -84,6 +84,9 @@ func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags)
 	}
 	a.console.Warn("Recovered as cluster %s. The old data is in %s.", clusterID, keptIn)
 	a.console.Warn("Start this node as usual. Then start the others with empty data directories, and restart your workers.")
+	if files, _ := s.View().StoredTotals(); files > 0 {
+		a.console.Warn("If one of them has a folder attachments there, keep it until `raftboard attachments check --verify` passes.")
+	}
 	if transport.Enrolled(f.dir) {
 		a.console.Warn("The others need a new join string, which `raftboard invite --node` prints here.")
 	}

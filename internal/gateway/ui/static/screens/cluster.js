@@ -77,6 +77,7 @@ export function ClusterScreen() {
       html`<p class="notice warn">Start the nodes that are missing. If most are gone for good, follow "Lost majority" in the manual, or read raftboard recover --help.</p>`
     }
     ${cluster.warnings.map((warning) => html`<p class="notice warn">${visible(warning)}</p>`)}
+    ${(cluster.notes ?? []).map((note) => html`<p class="notice">${visible(note)}</p>`)}
     ${card(
       "Nodes",
       table(nodes, (node) => node.id, [

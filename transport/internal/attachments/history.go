@@ -1,0 +1,162 @@
+package attachments
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"path"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/blob"
+)
+
+// A copy of a data directory has the id of the original, so each would delete files that the other still needs. To find
+// that out, the leader keeps a mark in the store that says how far its history has come. A leader that finds a mark from
+// outside its own past replaces it with one that stops the deletions of both.
+
+const (
+	readMarkEvery = 10 * time.Second
+	// A new leader cannot tell its predecessor from an original that still runs, so it leaves that one time to object.
+	objectionWait = 3 * readMarkEvery
+
+	forkedWarning = "no attached file is deleted, because another cluster with the same id has used the store, probably from a copy of a data directory; " +
+		"stop the copy or give it its own id with `raftboard recover`, and then run `raftboard attachments check --accept-store` on the original"
+)
+
+type leadership struct {
+	Term   uint64 `json:"term"`
+	Node   string `json:"node"`
+	WallMs int64  `json:"wall_ms"`
+}
+
+func leadershipOf(l *boardpb.Leadership) leadership { return leadership{l.Term, l.NodeId, l.WallMs} }
+
+type historyMark struct {
+	Lead   leadership `json:"lead"`
+	TMs    int64      `json:"t_ms"`
+	Forked bool       `json:"forked,omitempty"`
+}
+
+func markOf(view *state.View) historyMark {
+	mark := historyMark{TMs: view.T()}
+	if all := view.Cluster().Leaderships; len(all) > 0 {
+		mark.Lead = leadershipOf(all[len(all)-1])
+	}
+	return mark
+}
+
+// isPastOf tells whether a state had the mark's leadership, and reached the mark's time before the next one began.
+func (m historyMark) isPastOf(view *state.View) bool {
+	if m.Forked {
+		return false
+	}
+	all, ended := view.Cluster().Leaderships, view.T()
+	for _, l := range slices.Backward(all) {
+		if leadershipOf(l) == m.Lead {
+			return m.TMs <= ended
+		}
+		ended = l.TMs
+	}
+	return len(all) >= state.MaxLeaderships && m.Lead.Term <= all[0].Term && m.TMs <= ended // too old to be remembered
+}
+
+// history is what a leader knows of the mark. Apart from forked, only the loop that deletes files uses it.
+type history struct {
+	forked            atomic.Bool
+	lead              leadership // of this node, when it last read the mark
+	readAt, writtenAt time.Time
+	waitUntil         time.Time
+}
+
+func (s *Service) historyName() string { return path.Join(s.clusterID(), "history") }
+
+func (s *Service) getMark(ctx context.Context) (mark historyMark, _ error) {
+	text, err := s.Store.Get(ctx, s.historyName())
+	if err == nil && json.Unmarshal(text, &mark) != nil {
+		mark.Forked = true // a damaged mark may have said so
+	}
+	return mark, err
+}
+
+func (s *Service) putMark(ctx context.Context, mark historyMark) error {
+	text, err := json.Marshal(mark)
+	if err != nil {
+		return err
+	}
+	return s.Store.Put(ctx, s.historyName(), text)
+}
+
+// ownsStore tells whether this leader may delete files. It must be called regularly, also while there are none to delete.
+func (s *Service) ownsStore(ctx context.Context) (bool, error) {
+	h := &s.history
+	if view := s.node().View(); markOf(view).Lead != h.lead || time.Since(h.readAt) >= readMarkEvery {
+		if hasStore, err := s.followMark(ctx, view); !hasStore || err != nil {
+			return false, err
+		}
+		h.lead, h.readAt = markOf(view).Lead, time.Now()
+	}
+	return !h.forked.Load() && !h.readAt.Before(h.waitUntil), nil
+}
+
+func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bool, _ error) {
+	h, own := &s.history, markOf(view)
+	found, err := s.getMark(ctx)
+	switch {
+	case errors.Is(err, blob.ErrMissing):
+		if marked, err := s.findMarker(ctx, view); !marked {
+			return false, err
+		}
+	case err != nil:
+		return false, err
+	case !found.isPastOf(view):
+		h.waitUntil = time.Now().Add(objectionWait)
+		return true, s.object(ctx, found)
+	case found.Lead != own.Lead && h.lead != own.Lead:
+		h.waitUntil = time.Now().Add(objectionWait)
+	}
+	h.forked.Store(false)
+	if found.Lead != own.Lead || found != own && time.Since(h.writtenAt) >= rewriteEvery {
+		// A failure must not stop the deletions, because only they make room in a full store. The probe reports it.
+		if s.putMark(ctx, own) == nil {
+			h.writtenAt = time.Now()
+		} else {
+			s.RenewProof(0)
+		}
+	}
+	return true, nil
+}
+
+// object stops the deletions of every cluster with this id, unless the mark is only newer than what this node knew.
+func (s *Service) object(ctx context.Context, found historyMark) error {
+	view, err := s.freshView(ctx)
+	if err != nil || found.isPastOf(view) {
+		return err
+	}
+	if !s.history.forked.Swap(true) {
+		s.Logger.Error(forkedWarning, "store", s.Store.Location)
+	}
+	if found.Forked {
+		return nil
+	}
+	return s.putMark(ctx, historyMark{Forked: true})
+}
+
+// acceptHistory lets the deletions go on. If the other cluster still runs, it objects again before they do.
+func (s *Service) acceptHistory(ctx context.Context, view *state.View, by string) error {
+	found, err := s.getMark(ctx)
+	if errors.Is(err, blob.ErrMissing) {
+		return nil
+	}
+	if err != nil || found.isPastOf(view) {
+		return err
+	}
+	s.Logger.Warn("an operator has accepted a store that another cluster with this id has used", "store", s.Store.Location, "by", by)
+	if err = s.putMark(ctx, markOf(view)); err == nil {
+		s.history.forked.Store(false)
+	}
+	return err
+}

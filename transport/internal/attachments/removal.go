@@ -1,0 +1,112 @@
+package attachments
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const removalWait = 3 * time.Second // a store that hangs must not keep a broken node in the cluster
+
+// BeforeRemoval describes the folder of a node that may hold files which the other nodes lack, or returns "". It also
+// returns a refusal if that node answers, and a board needs one of those files.
+func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder string, refused *boardpb.Result) {
+	if s.node() == nil {
+		return "", nil
+	}
+	view := s.node().View()
+	if files, _ := view.StoredTotals(); files == 0 {
+		return "", nil
+	}
+	uptime := time.Since(s.started)
+	nodes := s.AskStates(ctx, memberIDs(view))
+	i := slices.IndexFunc(nodes, func(n *wirepb.NodeState) bool { return n.Id == idOrName || n.Name == idOrName })
+	if i < 0 || len(nodes) == 1 {
+		return "", nil
+	}
+	leaving, others := nodes[i], slices.Concat(nodes[:i], nodes[i+1:])
+	needed, _ := view.FileUsers()
+	ctx, cancel := context.WithTimeout(ctx, removalWait)
+	defer cancel()
+	switch store, othersHave := leaving.Attachments, slices.ContainsFunc(others, mayHaveFiles); {
+	case store == nil && (s.dropPresent(ctx, view, needed) != nil || len(needed) > 0):
+		return "its store (by default the folder attachments in its data directory)", nil
+	case !mayHaveFiles(leaving), strings.HasPrefix(store.Location, "s3://"):
+		return "", nil
+	case store.Configured && othersHave && s.sharesStoreWith(ctx, uptime, nodes, leaving):
+		return "", nil
+	case leaving.Id == s.Member.Self.Id && othersHave: // another node carries the removal out, and looks into its own store
+		return "the folder " + store.Location, nil
+	}
+	folder = "the folder " + leaving.Attachments.Location
+	var err error
+	if leaving.Id != s.Member.Self.Id {
+		err = s.dropPresent(ctx, view, needed)
+	}
+	if len(needed) == 0 {
+		return folder, nil
+	}
+	message := fmt.Sprintf("node %s has the only copy of %d of the attached files, in %s", leaving.Name, len(needed), folder)
+	if err != nil {
+		message = fmt.Sprintf("node %s may have the only copy of attached files, in %s: %s", leaving.Name, folder, s.storeRefusal(err).Message)
+	}
+	refused = refusal.New(boardpb.Code_CODE_WRONG_STATE, message,
+		"copy that folder to a store that all other nodes name in --attachments (docs/nodes.md); `raftboard node remove "+leaving.Name+" --force` removes the node anyway")
+	refused.Field = "attachments"
+	return folder, refused
+}
+
+// sharesStoreWith takes the word of a node whose store is down, which is often the reason for its removal.
+func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState, n *wirepb.NodeState) bool {
+	if errors.Is(s.compare(ctx, uptime, nodes), errNotShared) {
+		return false
+	}
+	_, proved := s.sharers.Load(n.Id)
+	return proved || n.Id == s.Member.Self.Id || n.Attachments.Problem == "down"
+}
+
+// mayHaveFiles is false for a node that does not answer, or whose probe has found a store without the cluster's files.
+func mayHaveFiles(n *wirepb.NodeState) bool {
+	store := n.Attachments
+	return store != nil && (store.Proof != "" || store.Problem != "wrong_store" && store.Problem != "not_shared")
+}
+
+// dropPresent deletes from needed the hashes that this node's store has, or that the cluster never stored. It only lists
+// folders, because an operator's call leaves no time to open every file.
+func (s *Service) dropPresent(ctx context.Context, view *state.View, needed map[string][]string) error {
+	listed, present := map[string]bool{}, map[string]bool{}
+	for sum := range needed {
+		f := view.StoredFile(sum)
+		if f == nil {
+			delete(needed, sum)
+			continue
+		}
+		files, parts := path.Join(f.Owner, "files"), path.Join(f.Owner, "parts")
+		for _, dir := range []string{files, parts} {
+			if listed[dir] {
+				continue
+			}
+			objects, err := s.Store.List(ctx, dir)
+			if err != nil {
+				return err
+			}
+			listed[dir] = true
+			for _, o := range objects {
+				present[path.Join(dir, o.Name)] = true
+			}
+		}
+		if present[path.Join(files, sum)] && (f.Size == 0 || present[path.Join(parts, f.Upload)]) {
+			delete(needed, sum)
+		}
+	}
+	return nil
+}
