@@ -236,7 +236,7 @@ func TestAPurgeOfManyFilesTakesSeveralSteps(t *testing.T) {
 }
 
 func TestAtTheMemoryBudgetOnlyTheHolderOfAnItemUploads(t *testing.T) {
-	full, _ := holderOnFullBoard(t, state.Level4, true)
+	full, _ := holderOnFullBoard(t, MaxLevel, true)
 	var holder string
 	full.fsm.View().Board("default").Leases("", func(_ string, l *boardpb.Lease) bool { holder = l.Owner; return holder == "" })
 	r := &queueRig{rig: full.rig}

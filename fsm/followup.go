@@ -42,6 +42,15 @@ func (m *machine) resumeTriggers(name string) {
 	}
 }
 
+// removeCrowdedOut removes the items that retention has spared from the boards that are near a limit.
+func (m *machine) removeCrowdedOut(upload *boardpb.UploadBegin) {
+	for name, key := m.state.CrowdedOut(upload); key != "" && !m.state.Budget().Spent(); name, key = m.state.CrowdedOut(upload) {
+		x := m.state.BeginTxn(name, nil)
+		board.RemoveSpared(x, key)
+		m.expireOn(x, name, nil)
+	}
+}
+
 // settle spends about so much work on the follow-ups of a board, and takes at least one commit if any can go on.
 // When none is left, it serves the waits.
 func (m *machine) settle(name string, units int) {

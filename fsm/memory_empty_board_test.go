@@ -6,13 +6,12 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 // Every board pays for the tables of all features, whether it uses them or not.
 func TestAnEmptyBoardTakesAtMost16KB(t *testing.T) {
 	const boards = 500
-	r := budgetRigAt(t, state.Level4, 1<<30)
+	r := budgetRigAt(t, MaxLevel, 1<<30)
 	before := heap()
 	for i := range boards {
 		create := &boardpb.BoardCreate{Name: fmt.Sprint("b", i)}

@@ -131,7 +131,7 @@ func TestAnOfferFiresNoTriggerAndLeavesTheLogOpen(t *testing.T) {
 func TestAnOfferThatTheReserveTookCanBeCompleted(t *testing.T) {
 	t.Parallel()
 	for atBudget, size := range map[bool]int{true: 150_000, false: 10_000} { // at the budget it does not fit twice
-		r, send := holderOnFullBoard(t, state.Level4, atBudget)
+		r, send := holderOnFullBoard(t, MaxLevel, atBudget)
 		if atBudget {
 			r.wantOverBudget(send(`move_pointer {name: "tip" to: "1"}`))
 		}

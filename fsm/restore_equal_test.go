@@ -105,8 +105,8 @@ func TestEveryStateOfARandomQueueRestoresIntoAnEqualCluster(t *testing.T) {
 	t.Parallel()
 	halfway := 0
 	for _, seed := range walkSeeds(t, *queueWalks/4) {
-		for i, saved := range statesOfWalk(t, seed, state.Level4) {
-			if err := restoresEqually(t, saved, state.Level4, int64(i%2)*86_400_000, 5000+i*4999); err != nil {
+		for i, saved := range statesOfWalk(t, seed, MaxLevel) {
+			if err := restoresEqually(t, saved, MaxLevel, int64(i%2)*86_400_000, 5000+i*4999); err != nil {
 				t.Fatalf("seed %d, index %d: %v", seed, saved.Applied(), err)
 			}
 			if saved.Board("ballast") == nil { // which only takes time
@@ -123,7 +123,7 @@ func TestEveryStateOfARandomQueueRestoresIntoAnEqualCluster(t *testing.T) {
 // end. It returns how many backups it has tried.
 func restoreHalfway(t *testing.T, from *state.View) (backups int) {
 	restore := func(saved *state.View) budgetRig {
-		r := equalCluster(t, saved, state.Level4, 0, 0)
+		r := equalCluster(t, saved, MaxLevel, 0, 0)
 		if err := r.restoreFrom(saved, 256<<10, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -170,7 +170,7 @@ func TestEveryStateOfTheNaiveModelRestoresIntoAnEqualCluster(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModelRun(rt)
 		rt.Repeat(m.actions())
-		if err := restoresEqually(t, m.fsm.View(), state.Level4, 0, rapid.IntRange(100, 9000).Draw(rt, "part")); err != nil {
+		if err := restoresEqually(t, m.fsm.View(), MaxLevel, 0, rapid.IntRange(100, 9000).Draw(rt, "part")); err != nil {
 			rt.Fatal(err)
 		}
 	})
@@ -223,9 +223,9 @@ func TestAFullClusterRestoresIntoAnEqualOne(t *testing.T) {
 	}
 	for _, shape := range shapes {
 		t.Run(shape.name, func(t *testing.T) {
-			r := budgetRigAt(t, state.Level4, 1<<20)
+			r := budgetRigAt(t, MaxLevel, 1<<20)
 			shape.build(r, 25)
-			if err := restoresEqually(t, r.fsm.View(), state.Level4, 0, 256<<10); err != nil {
+			if err := restoresEqually(t, r.fsm.View(), MaxLevel, 0, 256<<10); err != nil {
 				t.Fatalf("at %d %% of the budget: %v", r.used()*100/r.budget().Bytes, err)
 			}
 		})
@@ -279,7 +279,7 @@ func TestAnUploadSurvivesRepeatedPartsRestartsAndARiseOfTheLevel(t *testing.T) {
 
 func TestAnUploadThatIsNoBoardIsRefused(t *testing.T) {
 	t.Parallel()
-	r := budgetRigAt(t, state.Level4, 1<<20)
+	r := budgetRigAt(t, MaxLevel, 1<<20)
 	if got := r.try(`restore_part {restore: "r" part: 1 data: "\xff\xff\xff\x7f"}`); got.Code != boardpb.Code_CODE_BAD_REQUEST {
 		t.Errorf("a record of 256 MiB: %v", got)
 	}
@@ -291,7 +291,7 @@ func TestAnUploadThatIsNoBoardIsRefused(t *testing.T) {
 func TestARestoreKeepsWhatIsLeftOfEveryDelayAndWindow(t *testing.T) {
 	t.Parallel()
 	const hour = 3_600_000
-	from := budgetRigAt(t, state.Level4, 4<<20)
+	from := budgetRigAt(t, MaxLevel, 4<<20)
 	from.now += 1000 * hour
 	from.must(`board_set {name: "default" settings {files {writes: 1}}}`)
 	from.mustPost(4, 8)
@@ -311,7 +311,7 @@ func TestARestoreKeepsWhatIsLeftOfEveryDelayAndWindow(t *testing.T) {
 	from.steerAll("edit_items", "", "priority: 1")
 
 	for _, age := range []int64{3 * hour, 5000 * hour} {
-		r := equalCluster(t, from.fsm.View(), state.Level4, age, 2*hour)
+		r := equalCluster(t, from.fsm.View(), MaxLevel, age, 2*hour)
 		if err := r.restoreFrom(from.fsm.View(), 256<<10, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -283,7 +283,7 @@ func TestLinkingPrerequisitesTakesOnlyTheRoomOfTheLists(t *testing.T) {
 	needs := repeatNumbered(`needs: "claims/gsm8k/test/%d" `, 1000)
 	edit := `edit_items {items {pattern: "claims/report-*"} needs {` + strings.ReplaceAll(needs, "needs:", "keys:") + `}}`
 	post := `enqueue {items {key: "claims/a" value: "1" ` + needs + `} items {key: "claims/b" value: "1"}}`
-	for _, level := range []uint32{state.Level3, state.Level4} {
+	for _, level := range []uint32{state.Level3, state.Level4, MaxLevel} {
 		for _, command := range []string{edit, post} {
 			r := budgetRigAt(t, level, 4<<20)
 			r.mustPost(1000, 8)

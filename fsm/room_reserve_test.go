@@ -33,7 +33,7 @@ func TestWhatAHeldItemNeedsUsesTheReserve(t *testing.T) {
 	t.Parallel()
 	for _, atBudget := range []bool{true, false} {
 		_, atLevel3 := holderOnFullBoard(t, state.Level3, atBudget)
-		r, send := holderOnFullBoard(t, state.Level4, atBudget)
+		r, send := holderOnFullBoard(t, MaxLevel, atBudget)
 		for _, command := range []string{
 			`LOOP lock_paths {paths: "src/a.go" for_claim {LEASE}}`,
 			`LOOP lock_paths {paths: "src/b.go"}`,
@@ -60,7 +60,7 @@ func TestWhatAHeldItemNeedsUsesTheReserve(t *testing.T) {
 func TestAHolderLeavesRoomForLocksAndResultsAndOthersGetNone(t *testing.T) {
 	t.Parallel()
 	for _, atBudget := range []bool{true, false} {
-		r, send := holderOnFullBoard(t, state.Level4, atBudget)
+		r, send := holderOnFullBoard(t, MaxLevel, atBudget)
 		idle := fmt.Sprintf("loop: %q ", r.must(`loop_open {}`).Loop)
 		for _, command := range []string{`LOOP enqueue {items {key: "claims/new" value: "1"}}`, idle + `lock_paths {paths: "a"}`, idle + `claim {key: "claims/mutex"}`} {
 			if got := send(command); got.Code != boardpb.Code_CODE_LIMIT_BOARD_BYTES {
@@ -82,7 +82,7 @@ func TestAHolderLeavesRoomForLocksAndResultsAndOthersGetNone(t *testing.T) {
 
 func TestFailedAttemptsAtTheBudgetLeaveTheReserveToResults(t *testing.T) {
 	t.Parallel()
-	r := budgetRigAt(t, state.Level4, 1<<20)
+	r := budgetRigAt(t, MaxLevel, 1<<20)
 	posted := r.fillUp(8)
 	r.failEach(posted, 2)
 	if done := r.workOff(100); done != posted {
@@ -92,7 +92,7 @@ func TestFailedAttemptsAtTheBudgetLeaveTheReserveToResults(t *testing.T) {
 
 func TestAHolderThatDeletesItsKeysStaysNearTheBudget(t *testing.T) {
 	t.Parallel()
-	r, send := holderOnFullBoard(t, state.Level4, true)
+	r, send := holderOnFullBoard(t, MaxLevel, true)
 	r.must(`board_set {name: "default" settings {history_versions: 1}}`)
 	for i := 0; send(fmt.Sprintf(`LOOP set {key: "results/ME/%d" value: "1"}`, i)).Outcome == boardpb.Outcome_OUTCOME_OK; i++ {
 		if got := send(fmt.Sprintf(`LOOP delete {key: "results/ME/%d"}`, i)); got.Outcome != boardpb.Outcome_OUTCOME_OK {

@@ -104,7 +104,7 @@ func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
 			})
 		},
 		"reviews": func(r budgetRig) {
-			r.do(levelOf(state.Level4))
+			r.do(levelOf(MaxLevel))
 			loop := r.must(`loop_open {}`).Loop
 			each(func(i int) {
 				r.must(`loop: %q txn {ops {claim {%s}} ops {review {%[2]s generation: 1 step: REVIEW_STEP_BEGIN note: %[3]q}}
@@ -113,7 +113,7 @@ func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
 			})
 		},
 		"pointers": func(r budgetRig) {
-			r.do(levelOf(state.Level4))
+			r.do(levelOf(MaxLevel))
 			for i := range limits.MaxPointers {
 				r.must(`move_pointer {name: "%d" to: "1"}`, i)
 			}

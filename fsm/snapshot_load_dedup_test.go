@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 func budgetRigAt(t testing.TB, level uint32, budget uint64) budgetRig {
@@ -136,7 +135,7 @@ func stateShapes() []stateShape {
 
 // heapsAroundLoading returns the heap of a state that the log has built, and that of its loaded snapshot.
 func heapsAroundLoading(t testing.TB, shape stateShape, n int) (built, loaded int64) {
-	r := budgetRigAt(t, state.Level4, 1<<30)
+	r := budgetRigAt(t, MaxLevel, 1<<30)
 	shape.build(r, n)
 	for range 4 { // entries free what only the collected Views could show
 		runtime.GC()

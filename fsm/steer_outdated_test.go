@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 // finishedGraph completes random items whose keys are not in the order of their needs. It counts those beside
@@ -46,7 +45,7 @@ func (r *queueRig) finishedGraph(dice *rand.Rand, n int) (direct, all uint64) {
 
 func TestARetryInStepsCountsAndRedoesEachOutdatedItemOnce(t *testing.T) {
 	for seed, n := range append(slices.Repeat([]int{40}, 20), 6000) {
-		r := newRoomyQueueAt(t, state.Level4)
+		r := newRoomyQueueAt(t, MaxLevel)
 		direct, all := r.finishedGraph(rand.New(rand.NewPCG(uint64(seed), 0)), n)
 		if n < 100 {
 			inSmallSteps(r.fsm)
@@ -73,7 +72,7 @@ func TestARetryInStepsCountsAndRedoesEachOutdatedItemOnce(t *testing.T) {
 }
 
 func TestABackupForAnOlderClientLeavesOutTheInboxesOfItems(t *testing.T) {
-	r := newRoomyQueueAt(t, state.Level4)
+	r := newRoomyQueueAt(t, MaxLevel)
 	r.must("enqueue claims/a 1")
 	r.must("claim claims/a")
 	r.must(`op post {to_items: "claims/a" to_all: true no_parent: true content: "hello"}`)

@@ -58,7 +58,11 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 		return nil, fmt.Errorf("the cluster rises to feature level %d, and this binary knows %d: upgrade it", level, MaxLevel)
 	}
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
+	if o := c.GetUploadBegin(); o != nil {
+		m.removeCrowdedOut(o)
+	}
 	r := m.run(stamp, c)
+	m.removeCrowdedOut(nil)
 	m.serveLocks()
 	m.state.TrimLogs()
 	return m.deliver(c, r), nil

@@ -24,7 +24,7 @@ func TestStepsAndRemovalsStartNoOtherWorkUnderRandomOperations(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
 	for _, seed := range walkSeeds(t, *queueWalks/2) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkInSteps(t, seed, state.Level4, seen, map[string]string{}) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkInSteps(t, seed, MaxLevel, seen, map[string]string{}) })
 	}
 	for _, what := range []string{"further step", "further entry", "lost prerequisite", "repeated run", "path lock"} {
 		if seen[what] == 0 {

@@ -133,7 +133,7 @@ func Admit(cluster *boardpb.ClusterRecord, a *boardpb.Actor, want Reach) *boardp
 			return outOfScope(c, "the cluster")
 		}
 		r := outOfScope(c, "board "+want.Board)
-		r.RefusedBoard = want.Board
+		r.RefusedBoard = strings.Clone(want.Board) // or every caller's want would move to the heap
 		return r
 	}
 	if len(c.Keys) == 0 {

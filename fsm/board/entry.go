@@ -411,6 +411,9 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 	if r := firstBad(checkNotNeeded(x, o.Key), checkResultNotNeeded(x, o.Key)); r != nil {
 		return r
 	}
+	if isOwned(space) {
+		x.NoteLostResults(o.Key)
+	}
 	hasItems := space.Mode == boardpb.Mode_MODE_APPEND || x.Key(o.Key).HasAppended()
 	input := inputOf(x, x.Lease(o.Key))
 	e := &boardpb.Entry{Key: o.Key, Deleted: true, Generation: o.Generation}

@@ -132,6 +132,10 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
 			Got: uint64(l.Unmet), Missing: blockers(x, l, namedInText)}
+	case boardpb.ItemStatus_ITEM_STATUS_READY:
+		if x.SeeksFeeder(key) { // a txn has just ended the last item that it comes after
+			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked}
+		}
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		if left := state.DelayEnd(x.Cluster(), l) - x.T(); left > 0 { // a waiting claim may be served before the delay's own deadline has its turn
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation,
@@ -300,7 +304,7 @@ func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
 	next := renew(x, l, o.ExtendMs)
 	r = granted(x, next)
 	r.Value, r.Author, r.AuthorWallMs, r.Previous, r.Needs, r.Retried = nil, "", 0, nil, nil, nil // the caller has them
-	r.HasAttachments, r.NeedsMarks = false, false
+	r.HasAttachments, r.NeedsMarks, r.InputNotes = false, false, nil
 	return r
 }
 
@@ -359,7 +363,7 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	if x.Key(o.Key).Deleted() {
 		to = free // its holder deleted the item: posting it again is new work
 	}
-	endLease(x, l, to, boardpb.EndedBy_ENDED_BY_COMPLETED, "").ResultRef = out.ResultRef // the staged copy
+	endLease(x, x.NoteCompletion(l, out.ResultRef), to, boardpb.EndedBy_ENDED_BY_COMPLETED, "").ResultRef = out.ResultRef // the staged copy
 	x.Counters().Completes++
 	x.Use(o.Key, func(u *boardpb.Usage) { state.Worked(u, x.T()-l.AcquiredTMs) })
 	ev := x.NewEvent()
@@ -391,7 +395,9 @@ func resultsAllowed(x *state.Txn, key string) *boardpb.Result {
 
 func storeResult(x *state.Txn, o *boardpb.Complete, checkOnly bool) *boardpb.Result {
 	w := write{key: o.Key, generation: o.Generation, value: resultOf(o), files: o.Attachments, overwrite: true, always: true, cites: o.Cites, checkOnly: checkOnly}
-	w.cause = x.OriginOf(o.Key).Cause
+	if x.Lease(o.Key).GetLineage().GetEvent() != boardpb.TriggerEvent_TRIGGER_EVENT_INVALIDATED { // a repair does not rest on what it repairs
+		w.cause = x.OriginOf(o.Key).Cause
+	}
 	if o.ResultsKey != "" {
 		w.key, w.generation, w.forClaim = o.ResultsKey, 0, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}
 	}

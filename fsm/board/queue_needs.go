@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // leaseSource is a Txn or a Board.
@@ -37,6 +38,9 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	}
 	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
 		r.NeedsMarks = true
+	}
+	if gaps := lineage.Gaps(l); gaps != nil {
+		r.InputNotes = &boardpb.InputNotes{Gaps: gaps}
 	}
 	r.Depth = x.OriginOf(r.Key).Depth
 	r.HasAttachments = x.HasAttachments() && jobMayGetFiles(x, l)

@@ -18,7 +18,9 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 			slices.ContainsFunc(o.GetItems(), isSteered)
 	},
 	usesLevel4: func(o *boardpb.Enqueue) bool { return slices.ContainsFunc(o.GetItems(), attaches) },
-	usesLevel5: func(o *boardpb.Enqueue) bool { return slices.ContainsFunc(o.GetItems(), attachesProgram) },
+	usesLevel5: func(o *boardpb.Enqueue) bool {
+		return o.GetAcceptIdentical() || slices.ContainsFunc(o.GetItems(), attachesProgram)
+	},
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})

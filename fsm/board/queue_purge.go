@@ -61,10 +61,20 @@ func RemoveExpired(x *state.Txn) {
 	}
 	p := purger{x: x, byRetention: true, tally: &boardpb.Tally{}}
 	for _, key := range x.Expired(state.ExpiredPerStep) {
-		if p.removeItem(x.Lease(key), x.Space(key).KeepResults); x.Budget().Spent() {
+		if !x.SpareExpired(x.Lease(key)) {
+			p.removeItem(x.Lease(key), x.Space(key).KeepResults)
+		}
+		if x.Budget().Spent() {
 			return
 		}
 	}
+	x.ReturnSpared()
+}
+
+// RemoveSpared removes an item that retention has spared so far.
+func RemoveSpared(x *state.Txn, key string) {
+	x.Budget().Spend(4 * budget.Change)
+	purger{x: x, byRetention: true, tally: &boardpb.Tally{}}.removeItem(x.Lease(key), x.Space(key).KeepResults)
 }
 
 func isOwned(s *state.Space) bool { return s != nil && s.Mode == boardpb.Mode_MODE_OWNED }
@@ -118,7 +128,9 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 		p.tally.Needed++
 		return
 	}
-	p.tally.PurgedResults++
+	if p.tally.PurgedResults++; !p.dryRun {
+		p.x.NoteLostResults(key)
+	}
 	p.remove(key)
 }
 

@@ -3,7 +3,6 @@ package board
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -89,6 +88,9 @@ func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 		next.Retried, next.DelayMs, ev.To = retried(x, l, note), 0, ev.Holder
 	}
 	next.Rev, next.LostNeed = x.Rev(), 0
+	if l.State != free {
+		inheritDepth(x, next)
+	}
 	x.PutLease(next)
 	x.Emit(ev)
 }
@@ -106,16 +108,13 @@ func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 	return l.Retried
 }
 
-// stoppedBy begins the reason of an attempt that Redo has ended.
-const stoppedBy = "stopped by "
-
 // Redo puts a done or held item back into the queue, because it has used a result that was sent back. A held attempt
 // ends as a cancelled one, which is the cause at which every worker stops its job, and it does not count.
 func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	if l.State == done {
 		Requeue(x, l, note)
 	} else {
-		endLease(x, refunded(x, l), free, boardpb.EndedBy_ENDED_BY_CANCELLED, Because(stoppedBy+Caller(x), note))
+		endLease(x, refunded(x, l), free, boardpb.EndedBy_ENDED_BY_CANCELLED, Because(leaseinfo.StoppedBy+Caller(x), note))
 		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_RELEASE, Surface: leaseSurface, Key: l.Key, Generation: l.Generation,
 			Holder: l.Owner, To: l.Owner, Cause: boardpb.EndedBy_ENDED_BY_CANCELLED, Reason: note})
 		lastLease(x, l.Loop)
@@ -127,6 +126,10 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	next.Previous = slices.Clone(next.Previous)
 	for i, p := range next.Previous {
 		next.Previous[i] = withOutdatedWork(p)
+	}
+	if l.State != done && x.AtLevel(state.Level5) {
+		next.Previous[0].Stopped = true
+		inheritDepth(x, next)
 	}
 	x.PutLease(next)
 }
@@ -141,5 +144,5 @@ func withOutdatedWork(p *boardpb.Previous) *boardpb.Previous {
 
 // isOutdated tells that what an attempt still writes is made from an input or a result that has been replaced.
 func isOutdated(p *boardpb.Previous) bool {
-	return p.InputRef != "" || len(p.OutdatedRefs) > 0 || p.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(p.Reason, stoppedBy)
+	return p.InputRef != "" || len(p.OutdatedRefs) > 0 || leaseinfo.WasStopped(p)
 }

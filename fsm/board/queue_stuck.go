@@ -13,7 +13,8 @@ type stuckFinder struct {
 	board  *state.Board
 	causes map[obstruction]*boardpb.Lease // nil: it is not stuck
 
-	files bool // a pending item with files is a cause too
+	files bool           // a pending item with files is a cause too
+	own   *boardpb.Lease // and so is this one
 }
 
 // obstruction is something that an item waits for: an item that must be done, or an entry of after.
@@ -64,6 +65,9 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 // expand returns a cause, or else what may lead to one.
 func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruction) {
 	if o.isAfter {
+		if p, _ := state.ParsePattern(o.name); state.Covers(p, f.own) {
+			return f.own, nil
+		}
 		if p, _ := state.ParsePattern(o.name); f.files {
 			f.board.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
 				if l.HasAttachments && state.Covers(p, l) {
@@ -79,7 +83,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 		return cause, rest
 	}
 	l := f.board.Lease(o.name)
-	if l.State == parked || f.files && l.HasAttachments || unmatchedPattern(f.board, l) != "" {
+	if l.State == parked || l.Key == f.own.GetKey() || f.files && l.HasAttachments || unmatchedPattern(f.board, l) != "" {
 		return l, nil
 	}
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
@@ -91,6 +95,9 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	for _, entry := range l.After {
 		rest = append(rest, obstruction{entry, true})
 	}
+	if feeder := f.board.Lease(l.Lineage.GetFeeder()); feeder != nil {
+		rest = append(rest, obstruction{name: feeder.Key})
+	}
 	return nil, rest
 }
 
@@ -98,10 +105,10 @@ func isPending(s boardpb.ItemStatus) bool {
 	return !s.Unclaimable() || s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 }
 
-// unmatchedPattern is a pattern that an item comes after, if no item has matched it and no open queue promises one.
+// unmatchedPattern is a pattern that an item comes after, if no item has matched it and neither a feeder nor an open queue promises one.
 func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
 	state.Patterns(l.After, func(entry string, bit uint32) {
-		if p, _ := state.ParsePattern(entry); l.Awaiting && l.Unmatched&bit != 0 && b.OpenRule(p) == "" {
+		if p, _ := state.ParsePattern(entry); l.Awaiting && l.Unmatched&bit != 0 && l.Lineage.GetFeeder() == "" && b.OpenRule(p) == "" {
 			found = entry
 		}
 	})

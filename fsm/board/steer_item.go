@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/testing/planted"
 )
 
@@ -85,6 +86,9 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 	}
 	if differs && x.AtLevel(state.Level4) {
 		pairWithInput(next, refOf(l.Key, replacedVersion))
+	}
+	if w.copyOf == nil && next.Lineage != nil { // with a value of its own, it is an ordinary item
+		lineage.Change(next, func(v *boardpb.Lineage) { v.Event, v.CauseItem, v.CauseGeneration = 0, "", 0 })
 	}
 	if replaced != nil { // a restore counts the delay from the input's wall time
 		next.DelayMs = max(0, next.DelayMs-max(0, x.Wall()-replaced.WallMs))

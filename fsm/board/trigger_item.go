@@ -3,13 +3,15 @@ package board
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // originSample is how many items of a loop are looked at for the origin of its work.
 const originSample = 16
 
 // OriginOfWork is the origin of the item under which the Txn's command runs: the deepest that it names, or else one
-// that its loop holds. Of several such items the shallowest counts, so that no depth grows by mere company.
+// that its loop holds. Of several such items the shallowest counts, so that no depth grows by mere company. An
+// agent may also write after it has finished its item, so one that the command cites counts too.
 func OriginOfWork(x *state.Txn) (origin state.Origin) {
 	c, named := x.Command(), false
 	consider := func(key string) {
@@ -34,7 +36,41 @@ func OriginOfWork(x *state.Txn) (origin state.Origin) {
 			origin = o
 		}
 	}
+	if x.AtLevel(state.Level5) && x.HasTriggers() {
+		if o := x.OriginOfCited(func(l *boardpb.Lease) bool { return wasFinishedByCaller(x, l) }); o.Depth > origin.Depth {
+			return o
+		}
+	}
 	return origin
+}
+
+// wasFinishedByCaller tells whether the command comes from the agent that made the last attempt at an item. The jobs of
+// a worker name their items, so a command without a loop is not one of theirs.
+func wasFinishedByCaller(x *state.Txn, l *boardpb.Lease) bool {
+	if l.Pending() || len(l.Previous) == 0 || l.Previous[0].Owner != Caller(x) {
+		return false
+	}
+	own, loop := x.Command().GetLoop(), x.Loop(l.Previous[0].Loop)
+	return loop != nil && loop.State != ended && (own == loop.Id || own == "" && loop.Process.GetWorkerId() == "")
+}
+
+// inheritDepth gives a copy of an item that is being retried the depth of the item under which that happens.
+func inheritDepth(x *state.Txn, l *boardpb.Lease) {
+	if !x.AtLevel(state.Level5) || !x.HasTriggers() && l.Lineage == nil {
+		return
+	}
+	if origin := OriginOfWork(x); origin.Depth+l.Lineage.GetDepth() > 0 {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Depth, v.Chain = origin.Depth, origin.Chain })
+	}
+}
+
+// isRemovedSource tells whether a ref that the board lacks may be cited all the same. It gives the key of a cause its version.
+func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
+	origin := OriginOfWork(x)
+	if cause, why := state.ParseRef(origin.Cause); why == "" && x.AtLevel(state.Level5) && ref.Number == 0 && cause.Kind == ref.Kind && cause.Key == ref.Key {
+		*ref = cause
+	}
+	return x.MayCiteRemoved(*ref, origin.Item)
 }
 
 // PostTriggered posts an item under a key that has no record, for which the caller has made room. With a reason, it

@@ -132,7 +132,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
 	rows = append(rows, whyEdited(l)...)
-	rows = append(rows, whyOutdated(b, l)...)
+	rows = append(rows, whyInputs(b, l)...)
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}

@@ -8,7 +8,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/attempts"
 )
 
 // whyBlocked says what an item waits for, and whether it waits in vain.
@@ -23,6 +22,13 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	}
 	for _, entry := range unmetAfter(b, l, whyWaiting) {
 		rows = append(rows, whyAfter(b, entry))
+	}
+	if feeder := l.Lineage.GetFeeder(); strings.Contains(feeder, "*") {
+		rows = append(rows, WhyRow{What: "after", About: "a trigger has yet to post items of " + feeder + ", and waits for room on the board", Wording: hint.New("{trigger-list}")})
+	} else if feeder != "" && b.Scope().Reaches(feeder) {
+		rows = append(rows, WhyRow{What: "after", About: "a trigger will post more when items such as " + feeder + " are done", Wording: hint.New("{why $key}", feeder)})
+	} else if feeder != "" {
+		rows = append(rows, WhyRow{What: "after", About: "a trigger will post more when other items are done", Wording: hint.New("{trigger-list}")})
 	}
 	if cause := newStuckFinder(b).cause(l); cause != nil {
 		rows = append(rows, whyStuck(b, cause))
@@ -160,26 +166,6 @@ func whyWaitedFor(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	if len(keys) > 0 {
 		rows = append(rows, WhyRow{What: "followed", About: "items that come after it: " + strings.Join(keys, ", ")})
-	}
-	return rows
-}
-
-// whyOutdated names the first few prerequisites whose results were sent back after an item had begun with them.
-func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
-	if !b.AtLevel(state.Level4) || l.State != done && l.State != held {
-		return nil
-	}
-	named := map[string]bool{}
-	for i, entry := range slices.Concat(l.Needs, l.After) {
-		p, _ := state.ParsePattern(entry)
-		b.ItemsUnder(p, nil, func(used *boardpb.Lease) bool {
-			if len(rows) < whyWaiting && used.Generation > 0 && !named[used.Key] && state.Covers(p, used) && attempts.Outdates(used, l, false, i >= len(l.Needs)) {
-				key := strings.Clone(used.Key)
-				named[key] = true
-				rows = append(rows, WhyRow{What: "outdated", About: "it rests on a result of " + key + " that was sent back", Wording: hint.New("{retry-dependents $key}", key)})
-			}
-			return len(rows) < whyWaiting
-		})
 	}
 	return rows
 }

@@ -1334,6 +1334,8 @@ const (
 	FollowUp_KIND_UNLINK      FollowUp_Kind = 5 // tell the prerequisites of an item that it has ended
 	FollowUp_KIND_LOST        FollowUp_Kind = 6 // tell the ended dependents of an item that it was removed before it was done
 	FollowUp_KIND_TRIGGERS    FollowUp_Kind = 7 // post the items that triggers owe
+	FollowUp_KIND_OUTDATED    FollowUp_Kind = 8 // mark the items that have used a result which no longer stands (feature level 5)
+	FollowUp_KIND_FEEDER      FollowUp_Kind = 9 // look for an item that a step must wait for, because it feeds a trigger (feature level 5)
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1347,6 +1349,8 @@ var (
 		5: "KIND_UNLINK",
 		6: "KIND_LOST",
 		7: "KIND_TRIGGERS",
+		8: "KIND_OUTDATED",
+		9: "KIND_FEEDER",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1357,6 +1361,8 @@ var (
 		"KIND_UNLINK":      5,
 		"KIND_LOST":        6,
 		"KIND_TRIGGERS":    7,
+		"KIND_OUTDATED":    8,
+		"KIND_FEEDER":      9,
 	}
 )
 
@@ -1384,7 +1390,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -6681,13 +6687,14 @@ func (x *Unpark) GetDelayed() bool {
 // Enqueue posts items in their order, all or none (feature level 2). The answer has a tally, and the key
 // and version of the last item that it posted. A refusal names the item in failed_op.
 type Enqueue struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Items         []*Item                `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`                                    // 1 to 256
-	SkipExisting  bool                   `protobuf:"varint,2,opt,name=skip_existing,json=skipExisting,proto3" json:"skip_existing,omitempty"` // leave an item that exists as it is; otherwise it is a conflict
-	Backlog       *Backlog               `protobuf:"bytes,3,opt,name=backlog,proto3" json:"backlog,omitempty"`                                // the items are a part of this longer list
-	Fence         *LeaseRef              `protobuf:"bytes,4,opt,name=fence,proto3" json:"fence,omitempty"`                                    // post only while the caller holds this lease (feature level 3)
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Items           []*Item                `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`                                             // 1 to 256
+	SkipExisting    bool                   `protobuf:"varint,2,opt,name=skip_existing,json=skipExisting,proto3" json:"skip_existing,omitempty"`          // leave an item that exists as it is; otherwise it is a conflict
+	Backlog         *Backlog               `protobuf:"bytes,3,opt,name=backlog,proto3" json:"backlog,omitempty"`                                         // the items are a part of this longer list
+	Fence           *LeaseRef              `protobuf:"bytes,4,opt,name=fence,proto3" json:"fence,omitempty"`                                             // post only while the caller holds this lease (feature level 3)
+	AcceptIdentical bool                   `protobuf:"varint,5,opt,name=accept_identical,json=acceptIdentical,proto3" json:"accept_identical,omitempty"` // leave an item that was posted in the same way as it is; any other is a conflict (feature level 5)
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Enqueue) Reset() {
@@ -6746,6 +6753,13 @@ func (x *Enqueue) GetFence() *LeaseRef {
 		return x.Fence
 	}
 	return nil
+}
+
+func (x *Enqueue) GetAcceptIdentical() bool {
+	if x != nil {
+		return x.AcceptIdentical
+	}
+	return false
 }
 
 type Item struct {
@@ -7832,7 +7846,8 @@ func (x *Retried) GetInputRef() string {
 }
 
 // TriggerAdd makes the board post one item for each matching event. The answer's key is the pattern of those items.
-// Its tally counts one change, or none if the same trigger exists already.
+// Its tally counts one change, or none if the same trigger exists already. From feature level 5 on, a max_depth replaces
+// that of a trigger which is otherwise the same, and 0 leaves it.
 type TriggerAdd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // as the name of a principal
@@ -8118,6 +8133,7 @@ type Firing struct {
 	Triggers      []*Trigger             `protobuf:"bytes,10,rep,name=triggers,proto3" json:"triggers,omitempty"` // those that still owe an item
 	Source        string                 `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`
 	Attachments   []*Attachment          `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Lineage       *Lineage               `protobuf:"bytes,13,opt,name=lineage,proto3" json:"lineage,omitempty"` // what its items begin with (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8232,6 +8248,13 @@ func (x *Firing) GetSource() string {
 func (x *Firing) GetAttachments() []*Attachment {
 	if x != nil {
 		return x.Attachments
+	}
+	return nil
+}
+
+func (x *Firing) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
 	}
 	return nil
 }
@@ -10645,6 +10668,8 @@ type InputNotes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
 	MoreMarks     uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
+	Gaps          *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
+	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"` // the ref of which its input is a copy, if that key has been deleted since
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10691,6 +10716,20 @@ func (x *InputNotes) GetMoreMarks() uint64 {
 		return x.MoreMarks
 	}
 	return 0
+}
+
+func (x *InputNotes) GetGaps() *InputGaps {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
+}
+
+func (x *InputNotes) GetDeletedCause() string {
+	if x != nil {
+		return x.DeletedCause
+	}
+	return ""
 }
 
 // Mark is what a reader must know of a record beside what it says.
@@ -10777,6 +10816,7 @@ type Previous struct {
 	// Feature level 4.
 	InputRef      string   `protobuf:"bytes,10,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`             // the input of this attempt, as key@version, if an edit has replaced it since
 	OutdatedRefs  []string `protobuf:"bytes,11,rep,name=outdated_refs,json=outdatedRefs,proto3" json:"outdated_refs,omitempty"` // with input_ref: its partial work, which partial_refs then leaves out
+	Stopped       bool     `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                              // it ended as cancelled, but only so that the item runs again on a newer result (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10888,6 +10928,13 @@ func (x *Previous) GetOutdatedRefs() []string {
 	return nil
 }
 
+func (x *Previous) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
 // Lease is the record of a leased key: it is never deleted, so its generation never returns.
 type Lease struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -10945,6 +10992,7 @@ type Lease struct {
 	ExpectedBy        []uint64 `protobuf:"varint,49,rep,packed,name=expected_by,json=expectedBy,proto3" json:"expected_by,omitempty"`                 // expected_dependents by list: a hash of the list above, and the count in the lower 32 bits
 	ReplacedListBytes uint64   `protobuf:"varint,50,opt,name=replaced_list_bytes,json=replacedListBytes,proto3" json:"replaced_list_bytes,omitempty"` // a running total of the needs and after that were replaced, for the memory budget
 	HasAttachments    bool     `protobuf:"varint,51,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"`            // its input has files
+	Lineage           *Lineage `protobuf:"bytes,52,opt,name=lineage,proto3" json:"lineage,omitempty"`                                                 // feature level 5
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -11336,6 +11384,457 @@ func (x *Lease) GetHasAttachments() bool {
 	return false
 }
 
+func (x *Lease) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+// Lineage says what an item comes from, beside its needs and its after (feature level 5). Most items have none.
+type Lineage struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Event           TriggerEvent           `protobuf:"varint,1,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`       // of the trigger that posted it, if that is invalidated or there is a cause_item
+	CauseItem       string                 `protobuf:"bytes,2,opt,name=cause_item,json=causeItem,proto3" json:"cause_item,omitempty"`                    // the item whose result or completion that event was
+	CauseGeneration uint64                 `protobuf:"varint,3,opt,name=cause_generation,json=causeGeneration,proto3" json:"cause_generation,omitempty"` // and the attempt that completed that item
+	RootPos         uint64                 `protobuf:"varint,4,opt,name=root_pos,json=rootPos,proto3" json:"root_pos,omitempty"`                         // the posted_pos of the first item in such a chain
+	Depth           uint32                 `protobuf:"varint,5,opt,name=depth,proto3" json:"depth,omitempty"`                                            // that of the triggered item which last retried it, if that is above the depth of its input
+	Chain           string                 `protobuf:"bytes,6,opt,name=chain,proto3" json:"chain,omitempty"`
+	ParentPoster    string                 `protobuf:"bytes,7,opt,name=parent_poster,json=parentPoster,proto3" json:"parent_poster,omitempty"` // who posted the item whose job has posted this one
+	AfterPos        uint64                 `protobuf:"varint,8,opt,name=after_pos,json=afterPos,proto3" json:"after_pos,omitempty"`            // the place in the order of posting at which it was last retried, or its after was edited
+	// It waits for this item, which feeds a pattern of its after through triggers. A pattern stands for the items that a trigger owes.
+	Feeder        string     `protobuf:"bytes,9,opt,name=feeder,proto3" json:"feeder,omitempty"`
+	SparedFor     string     `protobuf:"bytes,10,opt,name=spared_for,json=sparedFor,proto3" json:"spared_for,omitempty"`        // retention keeps it for the steps that have this entry in their after
+	EndedRev      uint64     `protobuf:"varint,11,opt,name=ended_rev,json=endedRev,proto3" json:"ended_rev,omitempty"`          // of its last ending, if an edit has changed its rev since
+	Gaps          *InputGaps `protobuf:"bytes,12,opt,name=gaps,proto3" json:"gaps,omitempty"`                                   // of its latest attempt
+	OutdatedRev   uint64     `protobuf:"varint,13,opt,name=outdated_rev,json=outdatedRev,proto3" json:"outdated_rev,omitempty"` // at which gaps got its outdated_by
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+}
+
+func (x *Lineage) GetEvent() TriggerEvent {
+	if x != nil {
+		return x.Event
+	}
+	return TriggerEvent_TRIGGER_EVENT_UNSPECIFIED
+}
+
+func (x *Lineage) GetCauseItem() string {
+	if x != nil {
+		return x.CauseItem
+	}
+	return ""
+}
+
+func (x *Lineage) GetCauseGeneration() uint64 {
+	if x != nil {
+		return x.CauseGeneration
+	}
+	return 0
+}
+
+func (x *Lineage) GetRootPos() uint64 {
+	if x != nil {
+		return x.RootPos
+	}
+	return 0
+}
+
+func (x *Lineage) GetDepth() uint32 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
+}
+
+func (x *Lineage) GetChain() string {
+	if x != nil {
+		return x.Chain
+	}
+	return ""
+}
+
+func (x *Lineage) GetParentPoster() string {
+	if x != nil {
+		return x.ParentPoster
+	}
+	return ""
+}
+
+func (x *Lineage) GetAfterPos() uint64 {
+	if x != nil {
+		return x.AfterPos
+	}
+	return 0
+}
+
+func (x *Lineage) GetFeeder() string {
+	if x != nil {
+		return x.Feeder
+	}
+	return ""
+}
+
+func (x *Lineage) GetSparedFor() string {
+	if x != nil {
+		return x.SparedFor
+	}
+	return ""
+}
+
+func (x *Lineage) GetEndedRev() uint64 {
+	if x != nil {
+		return x.EndedRev
+	}
+	return 0
+}
+
+func (x *Lineage) GetGaps() *InputGaps {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
+}
+
+func (x *Lineage) GetOutdatedRev() uint64 {
+	if x != nil {
+		return x.OutdatedRev
+	}
+	return 0
+}
+
+// InputGaps says what is missing from the input of an attempt, or no longer stands (feature level 5).
+type InputGaps struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Gone        uint64                 `protobuf:"varint,1,opt,name=gone,proto3" json:"gone,omitempty"`                                  // done items that it needs or comes after, and that had been removed when it began
+	PerhapsGone uint64                 `protobuf:"varint,2,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"` // up to so many more: they were removed while it ran, or the board cannot count them exactly
+	Parked      uint64                 `protobuf:"varint,3,opt,name=parked,proto3" json:"parked,omitempty"`                              // items that it comes after, and that were parked when it began
+	Feeders     uint64                 `protobuf:"varint,4,opt,name=feeders,proto3" json:"feeders,omitempty"`                            // unfinished items that may still add to its input through triggers, and that it did not wait for
+	// A need, an entry of after or the item of its cause. The result of that was sent back, or was itself made from such a result.
+	OutdatedBy    string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InputGaps) Reset() {
+	*x = InputGaps{}
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InputGaps) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InputGaps) ProtoMessage() {}
+
+func (x *InputGaps) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
+func (*InputGaps) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+}
+
+func (x *InputGaps) GetGone() uint64 {
+	if x != nil {
+		return x.Gone
+	}
+	return 0
+}
+
+func (x *InputGaps) GetPerhapsGone() uint64 {
+	if x != nil {
+		return x.PerhapsGone
+	}
+	return 0
+}
+
+func (x *InputGaps) GetParked() uint64 {
+	if x != nil {
+		return x.Parked
+	}
+	return 0
+}
+
+func (x *InputGaps) GetFeeders() uint64 {
+	if x != nil {
+		return x.Feeders
+	}
+	return 0
+}
+
+func (x *InputGaps) GetOutdatedBy() string {
+	if x != nil {
+		return x.OutdatedBy
+	}
+	return ""
+}
+
+// PatternRuns counts the done items of a pattern of after that have been removed (feature level 5). A run ends when
+// the last step that comes after the pattern is done, so that tonight's step does not miss last night's items.
+type PatternRuns struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Pattern        string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Runs           []*PatternRun          `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                                              // 1 to 16, the oldest first
+	Rev            uint64                 `protobuf:"varint,3,opt,name=rev,proto3" json:"rev,omitempty"`                                               // at which it was made
+	SparesAfterRev uint64                 `protobuf:"varint,4,opt,name=spares_after_rev,json=sparesAfterRev,proto3" json:"spares_after_rev,omitempty"` // no pending step waits for the items that were done up to this rev
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *PatternRuns) Reset() {
+	*x = PatternRuns{}
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PatternRuns) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PatternRuns) ProtoMessage() {}
+
+func (x *PatternRuns) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
+func (*PatternRuns) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+}
+
+func (x *PatternRuns) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *PatternRuns) GetRuns() []*PatternRun {
+	if x != nil {
+		return x.Runs
+	}
+	return nil
+}
+
+func (x *PatternRuns) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+func (x *PatternRuns) GetSparesAfterRev() uint64 {
+	if x != nil {
+		return x.SparesAfterRev
+	}
+	return 0
+}
+
+type PatternRun struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FromPos       uint64                 `protobuf:"varint,1,opt,name=from_pos,json=fromPos,proto3" json:"from_pos,omitempty"`    // its steps were posted from this place on
+	AfterRev      uint64                 `protobuf:"varint,2,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // its items were done after this rev
+	Begun         bool                   `protobuf:"varint,3,opt,name=begun,proto3" json:"begun,omitempty"`                       // it has such an item; until then, its steps belong to the run before it
+	Gone          uint64                 `protobuf:"varint,4,opt,name=gone,proto3" json:"gone,omitempty"`
+	PerhapsGone   uint64                 `protobuf:"varint,5,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PatternRun) Reset() {
+	*x = PatternRun{}
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PatternRun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PatternRun) ProtoMessage() {}
+
+func (x *PatternRun) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
+func (*PatternRun) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+}
+
+func (x *PatternRun) GetFromPos() uint64 {
+	if x != nil {
+		return x.FromPos
+	}
+	return 0
+}
+
+func (x *PatternRun) GetAfterRev() uint64 {
+	if x != nil {
+		return x.AfterRev
+	}
+	return 0
+}
+
+func (x *PatternRun) GetBegun() bool {
+	if x != nil {
+		return x.Begun
+	}
+	return false
+}
+
+func (x *PatternRun) GetGone() uint64 {
+	if x != nil {
+		return x.Gone
+	}
+	return 0
+}
+
+func (x *PatternRun) GetPerhapsGone() uint64 {
+	if x != nil {
+		return x.PerhapsGone
+	}
+	return 0
+}
+
+// Ancestry says what a version rests on where its cites cannot (feature level 5). For a result, that is the results
+// that its item began with. For a version that is gone, it is everything, for as long as something rests on that version.
+type Ancestry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ref           string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"`
+	Refs          []string               `protobuf:"bytes,2,rep,name=refs,proto3" json:"refs,omitempty"`
+	Patterns      []string               `protobuf:"bytes,3,rep,name=patterns,proto3" json:"patterns,omitempty"`      // keys and patterns of the items that were too many to list
+	Incomplete    bool                   `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // it may also rest on others
+	Rev           uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`               // of the version
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ancestry) Reset() {
+	*x = Ancestry{}
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ancestry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ancestry) ProtoMessage() {}
+
+func (x *Ancestry) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
+func (*Ancestry) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+}
+
+func (x *Ancestry) GetRef() string {
+	if x != nil {
+		return x.Ref
+	}
+	return ""
+}
+
+func (x *Ancestry) GetRefs() []string {
+	if x != nil {
+		return x.Refs
+	}
+	return nil
+}
+
+func (x *Ancestry) GetPatterns() []string {
+	if x != nil {
+		return x.Patterns
+	}
+	return nil
+}
+
+func (x *Ancestry) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *Ancestry) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11353,7 +11852,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11365,7 +11864,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11378,7 +11877,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Ended) GetKey() string {
@@ -11465,7 +11964,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11477,7 +11976,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11490,7 +11989,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Loop) GetId() string {
@@ -11658,7 +12157,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11670,7 +12169,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11683,7 +12182,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -11825,7 +12324,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11837,7 +12336,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11850,7 +12349,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Kept) GetId() string {
@@ -12014,7 +12513,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12026,7 +12525,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12039,7 +12538,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -12241,7 +12740,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12253,7 +12752,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12266,7 +12765,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Node) GetId() string {
@@ -12345,7 +12844,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12357,7 +12856,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12370,7 +12869,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -12431,7 +12930,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12443,7 +12942,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12456,7 +12955,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -12583,7 +13082,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12595,7 +13094,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12608,7 +13107,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -12748,7 +13247,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12760,7 +13259,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12773,7 +13272,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Usage) GetPattern() string {
@@ -12844,7 +13343,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12856,7 +13355,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12869,7 +13368,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -12904,7 +13403,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12916,7 +13415,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12929,7 +13428,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -12954,15 +13453,16 @@ type RemovedGroup struct {
 	Whole    bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"` // the prefix is the whole key
 	Count    uint64                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
 	// Feature level 4. When the newest item ended that retention removed, for as long as it counts as a match for after.
-	DoneWallMs      int64 `protobuf:"varint,5,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
-	CancelledWallMs int64 `protobuf:"varint,6,opt,name=cancelled_wall_ms,json=cancelledWallMs,proto3" json:"cancelled_wall_ms,omitempty"`
+	DoneWallMs      int64  `protobuf:"varint,5,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
+	CancelledWallMs int64  `protobuf:"varint,6,opt,name=cancelled_wall_ms,json=cancelledWallMs,proto3" json:"cancelled_wall_ms,omitempty"`
+	Unfinished      uint64 `protobuf:"varint,7,opt,name=unfinished,proto3" json:"unfinished,omitempty"` // those of count that were parked or cancelled (feature level 5)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12974,7 +13474,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12987,7 +13487,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -13032,26 +13532,38 @@ func (x *RemovedGroup) GetCancelledWallMs() int64 {
 	return 0
 }
 
+func (x *RemovedGroup) GetUnfinished() uint64 {
+	if x != nil {
+		return x.Unfinished
+	}
+	return 0
+}
+
 // FollowUp is what a change of items has left for later commits (feature level 4).
 type FollowUp struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          FollowUp_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=raftboard.board.v1.FollowUp_Kind" json:"kind,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`                                  // the item, or the entry of after
-	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                // the key to go on with
-	Edges         []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                              // unmet: pairs of from and below of the dependents that are out of date; the last may be open
-	Matched       bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                         // followers: they no longer wait for a first match
-	Needs         []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink
-	PostedPos     uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost: the item's place in the order of posting
-	RemovedPos    uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
-	Command       *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
-	UntilTMs      int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Kind       FollowUp_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=raftboard.board.v1.FollowUp_Kind" json:"kind,omitempty"`
+	Key        string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`                                  // the item, or the entry of after
+	From       string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                // the key to go on with
+	Edges      []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                              // unmet: pairs of from and below of the dependents that are out of date; the last may be open
+	Matched    bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                         // followers: they no longer wait for a first match
+	Needs      []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink
+	PostedPos  uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost: the item's place in the order of posting
+	RemovedPos uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
+	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
+	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
+	// Feature level 5.
+	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"`                         // followers: each of them also looks for a feeder
+	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to
+	PassedOver    uint64    `protobuf:"varint,13,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the unfinished ones so far that the step does not wait for
+	Made          *Previous `protobuf:"bytes,14,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13063,7 +13575,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13076,7 +13588,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -13149,6 +13661,34 @@ func (x *FollowUp) GetUntilTMs() int64 {
 	return 0
 }
 
+func (x *FollowUp) GetRecheck() bool {
+	if x != nil {
+		return x.Recheck
+	}
+	return false
+}
+
+func (x *FollowUp) GetPass() uint32 {
+	if x != nil {
+		return x.Pass
+	}
+	return 0
+}
+
+func (x *FollowUp) GetPassedOver() uint64 {
+	if x != nil {
+		return x.PassedOver
+	}
+	return 0
+}
+
+func (x *FollowUp) GetMade() *Previous {
+	if x != nil {
+		return x.Made
+	}
+	return nil
+}
+
 // Steered is what a cancel, retry or edit has done since its caller last heard of it (feature level 4).
 type Steered struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13164,7 +13704,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13176,7 +13716,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13189,7 +13729,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Steered) GetId() string {
@@ -13253,7 +13793,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13265,7 +13805,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13278,7 +13818,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -13436,7 +13976,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13448,7 +13988,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13461,7 +14001,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -14002,13 +14542,14 @@ type Tally struct {
 	Done           uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`                                    // edit: changed items that are done, and run again only after a retry (feature level 4)
 	Outdated       uint64                 `protobuf:"varint,16,opt,name=outdated,proto3" json:"outdated,omitempty"`                            // retry: done and held items that keep a result which was sent back (feature level 4)
 	OutdatedKeys   []string               `protobuf:"bytes,17,rep,name=outdated_keys,json=outdatedKeys,proto3" json:"outdated_keys,omitempty"` // the first 10 of them
+	Withdrawn      uint64                 `protobuf:"varint,18,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                          // retry: items that triggers had posted for such a result, and that are now cancelled (feature level 5)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14020,7 +14561,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14033,7 +14574,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -14155,6 +14696,13 @@ func (x *Tally) GetOutdatedKeys() []string {
 	return nil
 }
 
+func (x *Tally) GetWithdrawn() uint64 {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return 0
+}
+
 // Need is an item that a claimed item needed.
 type Need struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14167,7 +14715,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14179,7 +14727,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14192,7 +14740,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Need) GetKey() string {
@@ -14227,7 +14775,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14239,7 +14787,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14252,7 +14800,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -14290,7 +14838,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14302,7 +14850,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14315,7 +14863,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -14392,7 +14940,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14404,7 +14952,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14417,7 +14965,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *BoardHead) GetName() string {
@@ -14646,7 +15194,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14658,7 +15206,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14671,7 +15219,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Execution) GetId() string {
@@ -14736,7 +15284,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14748,7 +15296,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14761,7 +15309,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -14820,7 +15368,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14832,7 +15380,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14845,7 +15393,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -14994,7 +15542,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15006,7 +15554,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15019,7 +15567,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -15061,7 +15609,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15073,7 +15621,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15086,7 +15634,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -15114,7 +15662,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15126,7 +15674,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15139,7 +15687,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -15213,6 +15761,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Pointer
 	//	*SnapshotRecord_Upload
 	//	*SnapshotRecord_StoredFile
+	//	*SnapshotRecord_PatternRuns
+	//	*SnapshotRecord_Ancestry
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -15221,7 +15771,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15233,7 +15783,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15246,7 +15796,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -15668,6 +16218,24 @@ func (x *SnapshotRecord) GetStoredFile() *StoredFile {
 	return nil
 }
 
+func (x *SnapshotRecord) GetPatternRuns() *PatternRuns {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_PatternRuns); ok {
+			return x.PatternRuns
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetAncestry() *Ancestry {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Ancestry); ok {
+			return x.Ancestry
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -15859,6 +16427,14 @@ type SnapshotRecord_StoredFile struct {
 	StoredFile *StoredFile `protobuf:"bytes,85,opt,name=stored_file,json=storedFile,proto3,oneof"`
 }
 
+type SnapshotRecord_PatternRuns struct {
+	PatternRuns *PatternRuns `protobuf:"bytes,86,opt,name=pattern_runs,json=patternRuns,proto3,oneof"`
+}
+
+type SnapshotRecord_Ancestry struct {
+	Ancestry *Ancestry `protobuf:"bytes,87,opt,name=ancestry,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -15949,6 +16525,10 @@ func (*SnapshotRecord_Upload) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_StoredFile) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_PatternRuns) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Ancestry) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -15963,7 +16543,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15975,7 +16555,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15988,7 +16568,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Job) GetId() uint64 {
@@ -16032,7 +16612,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16044,7 +16624,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16057,7 +16637,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Floor) GetKey() string {
@@ -16092,7 +16672,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16104,7 +16684,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16117,7 +16697,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -16146,7 +16726,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16158,7 +16738,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16171,7 +16751,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -16644,12 +17224,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
 	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
-	"\x0e_if_generation\"\xc9\x01\n" +
+	"\x0e_if_generation\"\xf4\x01\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
 	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\x122\n" +
-	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\"\xfa\x02\n" +
+	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12)\n" +
+	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\"\xfa\x02\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -16782,7 +17363,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"catchingUp\x12\x19\n" +
 	"\bfrom_key\x18\f \x01(\tR\afromKey\x12\x1f\n" +
 	"\vfrom_number\x18\r \x01(\x04R\n" +
-	"fromNumber\"\xd5\x02\n" +
+	"fromNumber\"\x8c\x03\n" +
 	"\x06Firing\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
 	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x10\n" +
@@ -16796,7 +17377,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\btriggers\x18\n" +
 	" \x03(\v2\x1b.raftboard.board.v1.TriggerR\btriggers\x12\x16\n" +
 	"\x06source\x18\v \x01(\tR\x06source\x12@\n" +
-	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xab\x01\n" +
+	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x125\n" +
+	"\alineage\x18\r \x01(\v2\x1b.raftboard.board.v1.LineageR\alineage\"\xab\x01\n" +
 	"\tLockPaths\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -17061,17 +17643,19 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bReadPair\x12\x16\n" +
 	"\x06reader\x18\x01 \x01(\tR\x06reader\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"[\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\xb3\x01\n" +
 	"\n" +
 	"InputNotes\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1d\n" +
 	"\n" +
-	"more_marks\x18\x02 \x01(\x04R\tmoreMarks\"\x8d\x01\n" +
+	"more_marks\x18\x02 \x01(\x04R\tmoreMarks\x121\n" +
+	"\x04gaps\x18\x03 \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12#\n" +
+	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xf4\x02\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\x8e\x03\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -17087,7 +17671,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\x12\x1b\n" +
 	"\tinput_ref\x18\n" +
 	" \x01(\tR\binputRef\x12#\n" +
-	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\"\x94\r\n" +
+	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\x12\x18\n" +
+	"\astopped\x18\f \x01(\bR\astopped\"\xcb\r\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -17150,8 +17735,53 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vexpected_by\x181 \x03(\x04R\n" +
 	"expectedBy\x12.\n" +
 	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytes\x12'\n" +
-	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachmentsB\v\n" +
-	"\t_priority\"\xe0\x01\n" +
+	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachments\x125\n" +
+	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineageB\v\n" +
+	"\t_priority\"\xbe\x03\n" +
+	"\aLineage\x126\n" +
+	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
+	"\n" +
+	"cause_item\x18\x02 \x01(\tR\tcauseItem\x12)\n" +
+	"\x10cause_generation\x18\x03 \x01(\x04R\x0fcauseGeneration\x12\x19\n" +
+	"\broot_pos\x18\x04 \x01(\x04R\arootPos\x12\x14\n" +
+	"\x05depth\x18\x05 \x01(\rR\x05depth\x12\x14\n" +
+	"\x05chain\x18\x06 \x01(\tR\x05chain\x12#\n" +
+	"\rparent_poster\x18\a \x01(\tR\fparentPoster\x12\x1b\n" +
+	"\tafter_pos\x18\b \x01(\x04R\bafterPos\x12\x16\n" +
+	"\x06feeder\x18\t \x01(\tR\x06feeder\x12\x1d\n" +
+	"\n" +
+	"spared_for\x18\n" +
+	" \x01(\tR\tsparedFor\x12\x1b\n" +
+	"\tended_rev\x18\v \x01(\x04R\bendedRev\x121\n" +
+	"\x04gaps\x18\f \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12!\n" +
+	"\foutdated_rev\x18\r \x01(\x04R\voutdatedRev\"\x95\x01\n" +
+	"\tInputGaps\x12\x12\n" +
+	"\x04gone\x18\x01 \x01(\x04R\x04gone\x12!\n" +
+	"\fperhaps_gone\x18\x02 \x01(\x04R\vperhapsGone\x12\x16\n" +
+	"\x06parked\x18\x03 \x01(\x04R\x06parked\x12\x18\n" +
+	"\afeeders\x18\x04 \x01(\x04R\afeeders\x12\x1f\n" +
+	"\voutdated_by\x18\x05 \x01(\tR\n" +
+	"outdatedBy\"\x97\x01\n" +
+	"\vPatternRuns\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x122\n" +
+	"\x04runs\x18\x02 \x03(\v2\x1e.raftboard.board.v1.PatternRunR\x04runs\x12\x10\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\x12(\n" +
+	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\x91\x01\n" +
+	"\n" +
+	"PatternRun\x12\x19\n" +
+	"\bfrom_pos\x18\x01 \x01(\x04R\afromPos\x12\x1b\n" +
+	"\tafter_rev\x18\x02 \x01(\x04R\bafterRev\x12\x14\n" +
+	"\x05begun\x18\x03 \x01(\bR\x05begun\x12\x12\n" +
+	"\x04gone\x18\x04 \x01(\x04R\x04gone\x12!\n" +
+	"\fperhaps_gone\x18\x05 \x01(\x04R\vperhapsGone\"~\n" +
+	"\bAncestry\x12\x10\n" +
+	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
+	"\x04refs\x18\x02 \x03(\tR\x04refs\x12\x1a\n" +
+	"\bpatterns\x18\x03 \x03(\tR\bpatterns\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x04 \x01(\bR\n" +
+	"incomplete\x12\x10\n" +
+	"\x03rev\x18\x05 \x01(\x04R\x03rev\"\xe0\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -17336,7 +17966,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04runs\x18\x03 \x03(\v2\x1c.raftboard.board.v1.EndedRunR\x04runs\"6\n" +
 	"\bEndedRun\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x10\n" +
-	"\x03rev\x18\x02 \x01(\x04R\x03rev\"\xbc\x01\n" +
+	"\x03rev\x18\x02 \x01(\x04R\x03rev\"\xdc\x01\n" +
 	"\fRemovedGroup\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\rR\bsegments\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
@@ -17344,7 +17974,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05count\x18\x04 \x01(\x04R\x05count\x12 \n" +
 	"\fdone_wall_ms\x18\x05 \x01(\x03R\n" +
 	"doneWallMs\x12*\n" +
-	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\"\xdb\x03\n" +
+	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\x12\x1e\n" +
+	"\n" +
+	"unfinished\x18\a \x01(\x04R\n" +
+	"unfinished\"\x80\x05\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -17359,7 +17992,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\acommand\x18\t \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\x12\x1c\n" +
 	"\n" +
 	"until_t_ms\x18\n" +
-	" \x01(\x03R\buntilTMs\"\x96\x01\n" +
+	" \x01(\x03R\buntilTMs\x12\x18\n" +
+	"\arecheck\x18\v \x01(\bR\arecheck\x12\x12\n" +
+	"\x04pass\x18\f \x01(\rR\x04pass\x12\x1f\n" +
+	"\vpassed_over\x18\r \x01(\x04R\n" +
+	"passedOver\x120\n" +
+	"\x04made\x18\x0e \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\"\xba\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -17370,7 +18008,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eKIND_FOLLOWERS\x10\x04\x12\x0f\n" +
 	"\vKIND_UNLINK\x10\x05\x12\r\n" +
 	"\tKIND_LOST\x10\x06\x12\x11\n" +
-	"\rKIND_TRIGGERS\x10\a\"\x9a\x01\n" +
+	"\rKIND_TRIGGERS\x10\a\x12\x11\n" +
+	"\rKIND_OUTDATED\x10\b\x12\x0f\n" +
+	"\vKIND_FEEDER\x10\t\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -17481,7 +18121,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\xf3\x03\n" +
+	"_failed_op\"\x91\x04\n" +
 	"\x05Tally\x12\x16\n" +
 	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
@@ -17502,7 +18142,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\askipped\x18\x0e \x01(\x04R\askipped\x12\x12\n" +
 	"\x04done\x18\x0f \x01(\x04R\x04done\x12\x1a\n" +
 	"\boutdated\x18\x10 \x01(\x04R\boutdated\x12#\n" +
-	"\routdated_keys\x18\x11 \x03(\tR\foutdatedKeys\"O\n" +
+	"\routdated_keys\x18\x11 \x03(\tR\foutdatedKeys\x12\x1c\n" +
+	"\twithdrawn\x18\x12 \x01(\x04R\twithdrawn\"O\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -17605,7 +18246,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x82\x15\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x84\x16\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -17663,7 +18304,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\apointer\x18S \x01(\v2\x1b.raftboard.board.v1.PointerH\x00R\apointer\x124\n" +
 	"\x06upload\x18T \x01(\v2\x1a.raftboard.board.v1.UploadH\x00R\x06upload\x12A\n" +
 	"\vstored_file\x18U \x01(\v2\x1e.raftboard.board.v1.StoredFileH\x00R\n" +
-	"storedFile\x12\x12\n" +
+	"storedFile\x12D\n" +
+	"\fpattern_runs\x18V \x01(\v2\x1f.raftboard.board.v1.PatternRunsH\x00R\vpatternRuns\x12:\n" +
+	"\bancestry\x18W \x01(\v2\x1c.raftboard.board.v1.AncestryH\x00R\bancestry\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -17942,7 +18585,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 137)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -18060,84 +18703,89 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Mark)(nil),             // 113: raftboard.board.v1.Mark
 	(*Previous)(nil),         // 114: raftboard.board.v1.Previous
 	(*Lease)(nil),            // 115: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 116: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 117: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 118: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 119: raftboard.board.v1.Kept
-	(*Event)(nil),            // 120: raftboard.board.v1.Event
-	(*Node)(nil),             // 121: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 122: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 123: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 124: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 125: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 126: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 127: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 128: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 129: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 130: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 131: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 132: raftboard.board.v1.Result
-	(*Tally)(nil),            // 133: raftboard.board.v1.Tally
-	(*Need)(nil),             // 134: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 135: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 136: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 137: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 138: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 139: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 140: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 141: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 142: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 143: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 144: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 145: raftboard.board.v1.Job
-	(*Floor)(nil),            // 146: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 147: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 148: raftboard.board.v1.Wording
-	(*Report)(nil),           // 149: raftboard.board.v1.Report
-	(*Post)(nil),             // 150: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 151: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 152: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 153: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 154: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 155: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 156: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 157: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 158: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 159: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 160: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 161: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 162: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 163: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 164: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 165: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 166: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 167: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 168: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 169: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 170: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 171: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 172: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 173: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 174: raftboard.board.v1.AttachmentSweep
-	(*Process)(nil),          // 175: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 176: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 177: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 178: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 179: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 180: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 181: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 182: raftboard.board.v1.Watermark
-	(*File)(nil),             // 183: raftboard.board.v1.File
-	(*FileChange)(nil),       // 184: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 185: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 186: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 187: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 188: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 189: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 190: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 191: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 192: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 193: raftboard.board.v1.StoredFile
+	(*Lineage)(nil),          // 116: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 117: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 118: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 119: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 120: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 121: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 122: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 123: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 124: raftboard.board.v1.Kept
+	(*Event)(nil),            // 125: raftboard.board.v1.Event
+	(*Node)(nil),             // 126: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 127: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 128: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 129: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 130: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 131: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 132: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 133: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 134: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 135: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 136: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 137: raftboard.board.v1.Result
+	(*Tally)(nil),            // 138: raftboard.board.v1.Tally
+	(*Need)(nil),             // 139: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 140: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 141: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 142: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 143: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 144: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 145: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 146: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 147: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 148: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 149: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 150: raftboard.board.v1.Job
+	(*Floor)(nil),            // 151: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 152: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 153: raftboard.board.v1.Wording
+	(*Report)(nil),           // 154: raftboard.board.v1.Report
+	(*Post)(nil),             // 155: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 156: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 157: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 158: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 159: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 160: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 161: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 162: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 163: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 164: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 165: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 166: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 167: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 168: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 169: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 170: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 171: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 172: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 173: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 174: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 175: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 176: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 177: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 178: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 179: raftboard.board.v1.AttachmentSweep
+	(*Process)(nil),          // 180: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 181: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 182: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 183: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 184: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 185: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 186: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 187: raftboard.board.v1.Watermark
+	(*File)(nil),             // 188: raftboard.board.v1.File
+	(*FileChange)(nil),       // 189: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 190: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 191: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 192: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 193: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 194: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 195: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 196: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 197: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 198: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -18146,7 +18794,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	149, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	154, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -18196,54 +18844,54 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	99,  // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	100, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	101, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	150, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	151, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	152, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	153, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	154, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	155, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	156, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	157, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	158, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	159, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	160, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	161, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	162, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	163, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	164, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	165, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	166, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	167, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	168, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	155, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	156, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	157, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	158, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	159, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	160, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	161, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	162, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	163, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	164, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	165, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	166, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	167, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	168, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	169, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	170, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	171, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	172, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	173, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	78,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
 	87,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
 	88,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	169, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	174, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	83,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	84,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	149, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	170, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	171, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	172, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	173, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	174, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	121, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	154, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	175, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	176, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	177, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	178, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	179, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	126, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	106, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
 	106, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	175, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	180, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	176, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	181, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	176, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	181, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -18254,20 +18902,20 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	97,  // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	150, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	158, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	159, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	160, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	161, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	162, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	163, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	170, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	171, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	155, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	163, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	164, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	165, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	166, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	167, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	168, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	175, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	176, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	176, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	181, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
 	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
@@ -18276,7 +18924,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	176, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	181, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
@@ -18284,142 +18932,151 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	177, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	182, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	79,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	79,  // 146: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
 	81,  // 147: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
 	1,   // 148: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
 	1,   // 149: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
 	85,  // 150: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	176, // 151: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 152: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	91,  // 153: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	92,  // 154: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 155: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 156: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	93,  // 157: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 158: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 159: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	92,  // 160: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	93,  // 161: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 162: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	105, // 163: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	178, // 164: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 165: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 166: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	176, // 167: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	110, // 168: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	113, // 169: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	108, // 170: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 171: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 172: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 173: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	114, // 174: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	82,  // 175: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	6,   // 176: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 177: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	116, // 178: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	175, // 179: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 180: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 181: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	166, // 182: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	87,  // 183: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 184: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 185: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 186: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 187: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 188: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 189: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	122, // 190: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	121, // 191: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 192: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 193: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	128, // 194: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	127, // 195: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 196: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 197: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	133, // 198: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 199: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 200: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	148, // 201: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	114, // 202: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	131, // 203: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	116, // 204: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	135, // 205: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	132, // 206: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 207: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	133, // 208: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	134, // 209: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	116, // 210: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 211: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	82,  // 212: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	89,  // 213: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	176, // 214: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	113, // 215: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	112, // 216: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	179, // 217: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 218: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 219: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	123, // 220: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	106, // 221: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	124, // 222: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	180, // 223: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	102, // 224: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	103, // 225: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 226: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 227: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	143, // 228: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	137, // 229: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	107, // 230: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	115, // 231: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	117, // 232: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	119, // 233: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	120, // 234: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	142, // 235: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	147, // 236: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	141, // 237: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	108, // 238: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	109, // 239: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	111, // 240: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	125, // 241: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	146, // 242: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 243: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	102, // 244: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	103, // 245: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	104, // 246: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	140, // 247: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	139, // 248: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	102, // 249: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	138, // 250: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	118, // 251: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	181, // 252: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	182, // 253: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	183, // 254: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	184, // 255: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	185, // 256: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	186, // 257: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	145, // 258: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	107, // 259: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	126, // 260: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 261: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	129, // 262: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	130, // 263: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	85,  // 264: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	86,  // 265: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	187, // 266: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	188, // 267: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	189, // 268: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	190, // 269: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	191, // 270: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	192, // 271: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	193, // 272: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	21,  // 273: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	123, // 274: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	275, // [275:275] is the sub-list for method output_type
-	275, // [275:275] is the sub-list for method input_type
-	275, // [275:275] is the sub-list for extension type_name
-	275, // [275:275] is the sub-list for extension extendee
-	0,   // [0:275] is the sub-list for field type_name
+	181, // 151: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 152: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 153: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	91,  // 154: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	92,  // 155: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 156: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 157: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	93,  // 158: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 159: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 160: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	92,  // 161: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	93,  // 162: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 163: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	105, // 164: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	183, // 165: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 166: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 167: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	181, // 168: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	110, // 169: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	113, // 170: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	117, // 171: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	108, // 172: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 173: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 174: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 175: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	114, // 176: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	82,  // 177: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	116, // 178: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	1,   // 179: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	117, // 180: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	119, // 181: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 182: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 183: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	121, // 184: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	180, // 185: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 186: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 187: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	171, // 188: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	87,  // 189: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 190: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 191: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 192: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 193: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 194: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 195: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	127, // 196: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	126, // 197: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 198: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 199: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	133, // 200: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	132, // 201: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 202: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 203: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	114, // 204: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	138, // 205: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 206: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 207: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	153, // 208: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	114, // 209: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	136, // 210: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	121, // 211: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	140, // 212: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	137, // 213: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 214: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	138, // 215: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	139, // 216: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	121, // 217: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 218: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	82,  // 219: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	89,  // 220: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	181, // 221: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	113, // 222: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	112, // 223: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	184, // 224: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 225: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 226: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	128, // 227: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	106, // 228: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	129, // 229: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	185, // 230: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	102, // 231: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	103, // 232: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 233: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 234: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	148, // 235: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	142, // 236: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	107, // 237: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	115, // 238: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	122, // 239: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	124, // 240: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	125, // 241: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	147, // 242: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	152, // 243: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	146, // 244: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	108, // 245: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	109, // 246: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	111, // 247: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	130, // 248: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	151, // 249: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 250: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	102, // 251: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	103, // 252: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	104, // 253: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	145, // 254: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	144, // 255: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	102, // 256: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	143, // 257: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	123, // 258: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	186, // 259: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	187, // 260: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	188, // 261: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	189, // 262: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	190, // 263: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	191, // 264: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	150, // 265: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	107, // 266: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	131, // 267: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 268: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	134, // 269: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	135, // 270: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	85,  // 271: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	86,  // 272: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	192, // 273: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	193, // 274: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	194, // 275: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	195, // 276: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	196, // 277: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	197, // 278: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	198, // 279: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	118, // 280: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	120, // 281: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	21,  // 282: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	128, // 283: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	284, // [284:284] is the sub-list for method output_type
+	284, // [284:284] is the sub-list for method input_type
+	284, // [284:284] is the sub-list for extension type_name
+	284, // [284:284] is the sub-list for extension extendee
+	0,   // [0:284] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -18568,8 +19225,8 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[98].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[115].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[127].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[120].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[132].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -18615,6 +19272,8 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_Pointer)(nil),
 		(*SnapshotRecord_Upload)(nil),
 		(*SnapshotRecord_StoredFile)(nil),
+		(*SnapshotRecord_PatternRuns)(nil),
+		(*SnapshotRecord_Ancestry)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -18622,7 +19281,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      17,
-			NumMessages:   132,
+			NumMessages:   137,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -52,8 +52,18 @@ func (t *totals) publish() *numberMap {
 func (b *board) refer(files []*boardpb.Attachment, sign int) {
 	for _, a := range files {
 		b.meter.spend(2)
-		b.references.add(a.GetSha256(), 1, sign)
+		file := a.GetSha256() + numberKey(a.GetSize()) // an imported board may give one hash two sizes
+		before := b.references.byKey.Len()
+		b.references.add(file, 1, sign)
+		b.referredBytes += uint64(b.references.byKey.Len()-before) * a.GetSize() // -1 wraps, so that this subtracts
 	}
+}
+
+func hashOfReference(file string) string { return file[:len(file)-len(numberKey(0))] }
+
+func (b *board) refersTo(sha string) (refers bool) {
+	b.references.byKey.Ascend(sha, func(file string, _ uint64) bool { refers = hashOfReference(file) == sha; return false })
+	return refers
 }
 
 func (p *packed) attachments() []*boardpb.Attachment {
@@ -88,7 +98,7 @@ func referAll[V any](b *board, t *plainTable[V], files func(V) []*boardpb.Attach
 
 // recountReferences leaves the histories of keys to recountCites, which walks them anyway.
 func (b *board) recountReferences() {
-	b.references = totals{}
+	b.references, b.referredBytes = totals{}, 0
 	referAll(b, sparedTable, (*boardpb.Entry).GetAttachments)
 	referAll(b, firingTable, (*boardpb.Firing).GetAttachments)
 	referAll(b, reviewTable, reviewFiles)

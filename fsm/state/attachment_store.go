@@ -23,8 +23,9 @@ const storedFileMemory = 1024
 
 // storeIndex is derived from those records.
 type storeIndex struct {
-	bytes   totals // by board, what counts against its limit; under ClusterBoard, the size of all files
-	uploads totals // the ids of those that became files
+	bytes    totals // by board, what counts against its limit; under ClusterBoard, the size of all files
+	arriving totals // the part of that which is not attached yet
+	uploads  totals // the ids of those that became files
 }
 
 func (e *encoder) upload(board string, v *boardpb.Upload) Sum {
@@ -49,6 +50,7 @@ func (b *board) storeMemory() uint64 {
 func (s *storeIndex) followUpload(u *boardpb.Upload, sign int) {
 	if u.GetBoard() != "" && !u.Discarded {
 		s.bytes.add(u.Board, u.Size, sign)
+		s.arriving.add(u.Board, u.Size, sign)
 	}
 }
 
@@ -57,6 +59,9 @@ func (s *storeIndex) followFile(f *boardpb.StoredFile, sign int) {
 		return
 	}
 	s.uploads.add(f.Upload, 1, sign)
+	for _, name := range f.AwaitedBy {
+		s.arriving.add(name, f.Size, sign)
+	}
 	names := slices.Concat([]string{ClusterBoard}, f.Boards, f.AwaitedBy)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -168,7 +173,7 @@ func (s *State) FileUsers(hashes []string) (users map[string][]string, complete 
 	users = make(map[string][]string, len(hashes))
 	for name, b := range s.boards { // the lists are sorted, so this order does not matter
 		for i := 0; i < len(hashes) && b.references.byKey.Len() > 0; i++ {
-			if sha := hashes[i]; b.references.of(sha) > 0 {
+			if sha := hashes[i]; b.refersTo(sha) {
 				if at, listed := slices.BinarySearch(users[sha], name); !listed {
 					users[sha] = slices.Insert(users[sha], at, name)
 				}
@@ -183,7 +188,11 @@ func (v *View) FileUsers() (users map[string][]string, complete bool) {
 	users = map[string][]string{}
 	boardsOf(v).Scan(func(name string, p *published) bool {
 		if references := treesOf(&Board{published: p}).references; references != nil {
-			references.Scan(func(sha string, _ uint64) bool { users[sha] = append(users[sha], name); return true })
+			references.Scan(func(file string, _ uint64) bool {
+				sha := hashOfReference(file)
+				users[sha] = slices.Compact(append(users[sha], name))
+				return true
+			})
 		}
 		return true
 	})

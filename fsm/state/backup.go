@@ -28,9 +28,6 @@ type Backup interface {
 // and leaves out the bookkeeping of the higher levels. The error names data that the level cannot hold.
 // It walks the board once, and its items twice, and keeps no copy.
 func (b *Board) BackupAt(level uint32) (Backup, error) {
-	if level >= Level4 && len(firstLevel5Field) == 0 { // no record would change, so describe need not walk the board
-		return b, nil
-	}
 	return newOlderBackup(b.view, b, level)
 }
 
@@ -96,6 +93,9 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
+	if r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetFollowUp().GetKind() > triggersLeft {
+		return nil, nil
+	}
 	if r = without(b.level5, r); b.level >= Level4 {
 		return r, nil
 	}

@@ -76,9 +76,11 @@ type board struct {
 	countsBytes   int // and the counts of items
 	reviewBytes   int // and the reviews and pointers
 	logs          logIndex
-	references    totals     // to files, by hash
+	references    totals     // to files, by hash and size
+	referredBytes uint64     // of those files
 	store         storeIndex // only the cluster's board has one
 	after         afterIndex
+	lineage       lineageIndex
 	neededBy      links
 	onceNeededBy  links // the same for dependents that are done or cancelled
 	doneFollowers links // from the entries of after to the done items that have them
@@ -127,12 +129,10 @@ func newBoard(s *State, name string) *board {
 	b := &board{
 		meter:   s.meter,
 		name:    name,
-		same:    map[string]*sameIndex{},
 		seed:    maphash.MakeSeed(),
 		wanted:  newWaitOrder(),
 		head:    head{nextQueuePos: 1, oldestAudit: 1, nextAudit: 1, files: newFileHead()},
 		idem:    newIdemOrder(),
-		nonces:  map[string]string{},
 		authors: newAuthors(),
 		keys:    &keyDirectory{all: map[string]*keyRecords{}, meter: s.meter},
 	}

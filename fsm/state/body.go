@@ -95,6 +95,7 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 		e.message(o.Backlog, nil)
 	}
 	e.refField(4, o.Fence)
+	e.flagField(5, o.AcceptIdentical)
 }
 
 func (e *encoder) txn(o *boardpb.Txn) {

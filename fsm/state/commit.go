@@ -19,11 +19,14 @@ func (x *Txn) Commit() (rev uint64) {
 	}
 	x.trimTombstones()
 	x.releaseSpared()
+	x.trimRuns()
+	dropped := x.droppedVersions()
 	if len(x.events) > 0 {
 		x.head.rev++
 	}
 	x.changed.each(func(t anyTable) { t.describe().commit(x, at) })
 	b.unpublished |= x.changed
+	x.leaveAncestry(at, dropped)
 	if x.compactEvents > 0 {
 		x.trimEvents(&b.changes, &x.head.trimmedChange)
 		x.trimEvents(&b.notes, &x.head.trimmedNote)
@@ -140,6 +143,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	b.leasesExempt += exemptOfLease(next, l) - exemptOfLease(rec, old)
 	b.followNeeds(key, old, l)
 	b.followDoneAfter(key, old, l)
+	b.followLineage(key, old, l)
 	b.followSentBack(key, old.GetRetried(), l.GetRetried())
 	if IsPathLock(key) {
 		x.s.lockChanged(b, key, old, l)
@@ -249,6 +253,9 @@ func (s *State) followLoop(b *board, old, l *boardpb.Loop) {
 		delete(b.nonces, was)
 	}
 	if is != "" {
+		if b.nonces == nil {
+			b.nonces = map[string]string{}
+		}
 		b.nonces[is] = l.Id
 	}
 }

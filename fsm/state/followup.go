@@ -36,6 +36,8 @@ const (
 	unlinkLeft    = boardpb.FollowUp_KIND_UNLINK
 	lostLeft      = boardpb.FollowUp_KIND_LOST
 	triggersLeft  = boardpb.FollowUp_KIND_TRIGGERS
+	outdatedLeft  = boardpb.FollowUp_KIND_OUTDATED
+	feederLeft    = boardpb.FollowUp_KIND_FEEDER
 )
 
 // A commit advances many follow-ups by a few items each. They often share those items, which it then stores once.
@@ -124,7 +126,7 @@ func (x *Txn) resumeAt(f *boardpb.FollowUp, from string) {
 		x.endFollowUp(f)
 		return
 	}
-	x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Matched: f.Matched, PostedPos: f.PostedPos, RemovedPos: f.RemovedPos})
+	x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Matched: f.Matched, PostedPos: f.PostedPos, RemovedPos: f.RemovedPos, Recheck: f.Recheck})
 }
 
 // AdvanceFollowUps does some of the board's follow-ups, and at least one item even if the budget is spent. The Txn
@@ -135,12 +137,20 @@ func (x *Txn) AdvanceFollowUps() {
 		if len(turn) > 0 && r.newest().Kind != turn[0].Kind {
 			return false
 		}
-		turn = append(turn, r.newest())
-		return len(turn) < followUpsPerCommit
+		if r.newest().Kind != triggersLeft { // it comes after all others
+			turn = append(turn, r.newest())
+		}
+		return len(turn) < followUpsPerCommit && r.newest().Kind <= triggersLeft // the later kinds go one at a time
 	})
-	x.settling = true
-	if turn[0].Kind == countLeft {
+	switch x.settling = true; turn[0].Kind {
+	case countLeft:
 		x.countGroups(turn)
+		return
+	case outdatedLeft:
+		x.advanceOutdated(turn[0])
+		return
+	case feederLeft:
+		x.advanceFeeder(turn[0])
 		return
 	}
 	changed := leaseEdits{x: x, byKey: map[string]*boardpb.Lease{}}
@@ -254,7 +264,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		valid := f.Kind > steeringLeft && f.Kind <= lostLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		valid := f.Kind > steeringLeft && f.Kind <= feederLeft && f.Kind != triggersLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})

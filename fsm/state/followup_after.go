@@ -101,19 +101,28 @@ func (x *Txn) postponesFollowers(entry string, matched bool) bool {
 
 // postponeFollowers starts with the first follower again, because to look at one twice does no harm.
 func (x *Txn) postponeFollowers(entry string, matched bool) {
-	x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Matched: matched || x.followUp(followersLeft, entry).GetMatched()})
+	old := x.followUp(followersLeft, entry)
+	x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Matched: matched || old.GetMatched(), Recheck: old.GetRecheck()})
 }
 
 func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 	taken := 0
-	x.resumeAt(f, x.sweep(&x.b.followers, f.Key, f.From, func(key string) bool {
+	if x.AtLevel(Level5) { // one that came before it in this commit may have begun it again
+		f = x.followUp(followersLeft, f.Key)
+	}
+	next := x.sweep(&x.b.followers, f.Key, f.From, func(key string) bool {
 		if !x.hasRoom(taken) {
 			return false
 		}
 		taken++
 		l := x.Lease(key)
 		x.s.budget.Spend(changePrice(l))
-		x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched))
+		if x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched)); f.Recheck {
+			x.seekFeeder(key)
+		}
 		return true
-	}))
+	})
+	if f.Recheck || !x.followUp(followersLeft, f.Key).GetRecheck() { // otherwise it has just begun again
+		x.resumeAt(f, next)
+	}
 }

@@ -110,6 +110,7 @@ func (f *forking) leases() {
 				break
 			}
 			p.readLease(&l)
+			l.Lineage = f.lineageThen(l.Lineage)
 			copies = append(copies, f.s.enc.packLease(b.name, &l))
 		}
 		if len(copies) > 0 {

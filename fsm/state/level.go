@@ -144,16 +144,25 @@ var firstLevel4Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 // constant: the same for feature level 5.
 var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
-	"Attachment":  5,
-	"ItemReview":  5,
-	"Review":      5,
-	"FailedFiles": 1,
+	"Release":        5,
+	"SnapshotRecord": 86,
+	"Lease":          52,
+	"Previous":       12,
+	"Firing":         13,
+	"FollowUp":       11,
+	"RemovedGroup":   7,
+	"Tally":          18,
+	"Enqueue":        5,
+	"Attachment":     5,
+	"ItemReview":     5,
+	"Review":         5,
+	"FailedFiles":    1,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
-	case hasField(r.ProtoReflect(), isLevel5Field):
+	case r.GetFollowUp().GetKind() > triggersLeft, hasField(r.ProtoReflect(), isLevel5Field):
 		return Level5
 	case isAttemptPosition(r), hasField(r.ProtoReflect(), isLevel4Field):
 		return Level4

@@ -12,7 +12,8 @@ func (b *board) recount() {
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
 	b.queues, b.patterns, b.neededBy = make([]*readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
 	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
-	b.onceNeededBy, b.doneFollowers = links{}, links{}
+	b.onceNeededBy, b.doneFollowers, b.lineage = links{}, links{}, lineageIndex{}
+	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()
 	b.indexTriggers()
 	b.countFirings()
@@ -88,6 +89,7 @@ func (b *board) recountKeys(old, named *replacedList) *currentItems {
 }
 
 func (b *board) recountCites() {
+	ancestryTable.on(b).scan(func(_ string, r *Record[*boardpb.Ancestry]) bool { b.indexAncestry(r.newest(), +1); return true })
 	entryTable.on(b).scan(func(_ string, r *Record[*Key]) bool { b.followCites(nil, r.newest()); return true })
 	sparedTable.on(b).scan(func(_ string, r *Record[*boardpb.Entry]) bool { b.cite(r.newest(), true); return true })
 	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
@@ -114,6 +116,7 @@ func (b *board) recountLeases(old *replacedList) {
 		b.indexItem(l, rec.now)
 		b.followNeeds(key, nil, l)
 		b.followDoneAfter(key, nil, l)
+		b.followLineage(key, nil, l)
 		b.followSentBack(key, nil, l.Retried)
 		if l.State == boardpb.LeaseState_LEASE_STATE_FREE {
 			b.followTomb(key, nil, nil)

@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -49,27 +48,21 @@ func (x *Txn) commitMarks(at uint64) {
 	}
 }
 
-// followMark keeps the order of marks that can be given up: the record is no longer kept, and
-// nothing that is kept cites it.
+// followMark keeps the orders of marks and ancestries that can be given up: the record is no longer kept, and
+// nothing that is kept rests on it.
 func (b *board) followMark(ref string) {
-	if _, marked := markTable.on(b).get(ref); !marked {
-		b.idle.Delete(ref)
-		return
-	}
-	needed := false
-	if at, why := ParseRef(ref); why == "" {
-		k, _ := entryTable.on(b).get(at.Key)
-		needed = at.Kind == RefMessage || k.Retains(at.Number) || b.spares(at.Key, at.Number) // messages stay
-	}
-	from := ref + "\x00"
-	b.citing.Ascend(from, func(at string) bool {
-		needed = needed || strings.HasPrefix(at, from)
-		return false
-	})
-	if needed {
-		b.idle.Delete(ref)
-	} else {
+	_, marked := markTable.on(b).get(ref)
+	traced := b.ancestryOf(ref) != nil
+	unneeded := (marked || traced) && !b.keeps(ref) && !b.isCited(ref) && !b.lineage.ancestry.naming.has(ref)
+	if marked && unneeded {
 		b.idle.Insert(ref)
+	} else {
+		b.idle.Delete(ref)
+	}
+	if traced && unneeded {
+		b.lineage.ancestry.unused.Insert(ref)
+	} else {
+		b.lineage.ancestry.unused.Delete(ref)
 	}
 }
 
@@ -155,13 +148,12 @@ func (b *Board) Invalidation(ref string) *boardpb.Invalidation {
 	return v
 }
 
-// CitedBy calls each for the records that cite one directly, in the order of their refs.
+// CitedBy calls each for the records that cite one directly, in the order of their refs, and then for the others whose
+// ancestry names it.
 func (b *Board) CitedBy(ref string, each func(citing string) bool) {
-	from := ref + "\x00"
-	treesOf(b).citing.Ascend(from, func(at string) bool {
-		citing, is := strings.CutPrefix(at, from)
-		return is && each(citing)
-	})
+	more, citing := true, treesOf(b).citing
+	eachPair(citing, ref+"\x00", func(_, by string) bool { more = each(by); return more })
+	eachPair(treesOf(b).naming, ref+"\x00", func(_, by string) bool { return more && (citing.Contains(ref+"\x00"+by) || each(by)) })
 }
 
 // Invalidations is how many records of the board are marked.
@@ -172,8 +164,8 @@ func (b *Board) EachInvalidation(each func(*boardpb.Invalidation) bool) {
 	markTable.in(b.published).ascend("", b.at, func(_ string, v *boardpb.Invalidation) bool { return v.Rev > b.Rev() || each(v) })
 }
 
-// CitesOf is what a record cites, as far as it is retained.
-func (b *Board) CitesOf(ref string) []string { return b.EntryByRef(ref).GetCites() }
+// CitesOf is what a record rests on directly, as far as the board knows.
+func (b *Board) CitesOf(ref string) []string { return b.walk(ref, b.EntryByRef(ref)).below }
 
 // EntryByRef is a retained version by its ref, or nil. It is the same at every rev. A message
 // and a file are ones without a value.

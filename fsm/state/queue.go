@@ -92,6 +92,8 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 	b.countForFollowers(l, sign)
 	switch {
 	case !space.expires(l):
+	case l.Lineage.GetSparedFor() != "":
+		b.followSparedItem(l, sign)
 	case sign > 0:
 		b.expiring[space.Number].of(l).Insert(revKey(l.Rev, l.Key))
 	default:
@@ -126,7 +128,8 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
-		l.LostNeed, l.ExpectedBy, l.HasAttachments = 0, nil, false
+		l.LostNeed, l.ExpectedBy, l.HasAttachments, l.Lineage = 0, nil, false, nil
+		x.countGone(old)
 		x.noteLost(old)
 		x.endRunsOf(old)
 	case !old.GetPosted() && x.AtLevel(Level2):

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/testing/planted"
 )
 
@@ -26,7 +27,7 @@ type afterGroup struct {
 	countedBelow string
 }
 
-type afterCounts struct{ items, pending int }
+type afterCounts struct{ items, pending, parked, outdated int }
 
 // afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
 type afterIndex struct {
@@ -37,15 +38,29 @@ type afterIndex struct {
 // Covers tells whether an entry of after stands for an item. It leaves out the items that have the same entry,
 // because each of them would wait for the others.
 func Covers(entry Pattern, l *boardpb.Lease) bool {
-	return l.GetPosted() && entry.Match(l.Key) && !slices.Contains(l.After, entry.text)
+	return l != nil && entry.Match(l.Key) && lineage.Source{Link: lineage.After, Name: entry.text}.Includes(nil, l)
 }
 
 func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 	if Covers(g.pattern, l) {
-		if c.items += sign; l.Pending() {
+		switch c.items += sign; {
+		case l.Pending():
 			c.pending += sign
+		case isDone(l) && lineage.OutdatedBy(l) != "":
+			c.outdated += sign
+		case !isDone(l) && !l.Cancelled:
+			c.parked += sign
 		}
 	}
+}
+
+// now is the counts as the Txn leaves them. They are zero while a follow-up counts.
+func (g *afterGroup) now() afterCounts {
+	if g.uncounted {
+		return afterCounts{}
+	}
+	c, d := g.counts, g.staged
+	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated}
 }
 
 func (g *afterGroup) busy() bool { return g.uncounted || g.counts.pending+g.staged.pending > 0 }
@@ -219,7 +234,7 @@ func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 		}
 		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern)
 	})
-	awaiting = awaiting || slices.ContainsFunc(l.After, func(entry string) bool { return x.afterGroup(entry).busy() })
+	awaiting = awaiting || l.Lineage.GetFeeder() != "" || slices.ContainsFunc(l.After, func(entry string) bool { return x.afterGroup(entry).busy() })
 	return awaiting && !isHeld(l), unmatched
 }
 
@@ -275,7 +290,7 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		}
 		noneWillCome := finished && queue.Covers(p)
 		if x.postponesFollowers(entry, noneWillCome) {
-			matched = matched || noneWillCome && !x.afterGroup(entry).matched()
+			matched = matched || noneWillCome && !x.afterGroup(entry).matched() && (x.b.lineage.unmatched.of(entry) > 0 || !x.AtLevel(Level5))
 			return
 		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {
@@ -302,6 +317,8 @@ func unmatchedWithout(l *boardpb.Lease, entry string, matched bool) uint32 {
 // RecountAfter corrects Awaiting in a fork, which has the items of an earlier rev and the rules of today.
 func (x *Txn) RecountAfter() {
 	x.b.followers.heads(func(entry string) { x.updateFollowers([]string{entry}) })
+	x.RecheckFeeders()
+	eachPair(&x.b.lineage.feeders.pairs, "", func(_, step string) bool { x.seekFeeder(step); return true }) // its trigger may be gone
 }
 
 // countForFollowers follows a committed change of a lease.
@@ -323,6 +340,7 @@ func (b *board) followAfter(key string, was, is []string) {
 		g, _ := b.afterGroup(entry)
 		if g.followers--; g.followers == 0 {
 			b.after.followed--
+			b.followSparing(entry)
 		}
 	}
 	for _, entry := range is {
@@ -331,6 +349,7 @@ func (b *board) followAfter(key string, was, is []string) {
 		g, _ := b.afterGroup(entry)
 		if g.followers++; g.followers == 1 {
 			b.after.followed++
+			b.followSparing(entry)
 		}
 	}
 }

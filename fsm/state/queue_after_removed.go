@@ -40,6 +40,9 @@ func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 	} else if isMatch {
 		one.DoneWallMs = max(1, l.EndedWallMs)
 	}
+	if (!isDone(l) || !l.Posted) && x.AtLevel(Level5) {
+		one.Unfinished = 1
+	}
 	x.countRemoved(one)
 }
 

@@ -25,6 +25,16 @@ func (s *links) remove(head, key string) {
 	s.published = nil
 }
 
+// move files a key under another head. "" is none.
+func (s *links) move(key, from, to string) {
+	if from != to && from != "" {
+		s.remove(from, key)
+	}
+	if from != to && to != "" {
+		s.add(to, key)
+	}
+}
+
 func (s *links) has(head string) (found bool) {
 	eachPair(&s.pairs, head+"\x00", func(_, _ string) bool {
 		found = true

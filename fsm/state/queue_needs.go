@@ -6,6 +6,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // An item may need other items. While it is unfinished, it counts those that are not done (Unmet), and
@@ -16,7 +17,7 @@ import (
 // that l was posted with. An item posted later under that key is another one. An edit of the needs
 // counts as a new posting.
 func IsPrerequisite(need, l *boardpb.Lease) bool {
-	return need.GetPosted() && need.PostedPos < needsPos(l)
+	return lineage.Source{Link: lineage.Needs}.Includes(l, need)
 }
 
 // needsPos is the place in the order of posting at which an item got its needs.

@@ -40,6 +40,9 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 		e.textField(MaxKeySegments+1, run.Pattern)
 		e.u64(run.Rev)
 	}
+	for i, g := range v.Groups {
+		e.added(uint64(MaxKeySegments+2+i), g.Unfinished)
+	}
 	return e.sum()
 }
 
@@ -62,6 +65,7 @@ func removedKeyGroup(key string) *boardpb.RemovedGroup {
 // absorb adds the items of another group to g.
 func absorb(g, other *boardpb.RemovedGroup) {
 	g.Count += other.Count
+	g.Unfinished += other.Unfinished
 	g.DoneWallMs, g.CancelledWallMs = max(g.DoneWallMs, other.DoneWallMs), max(g.CancelledWallMs, other.CancelledWallMs)
 }
 
@@ -168,6 +172,6 @@ func (s *soundness) removed() {
 	removed, _ := removedTable.on(s.b).get(removedKey)
 	groups := removed.GetGroups()
 	s.must(len(removed.GetRuns()) <= maxEndedRuns && len(groups) <= maxRemovedGroups && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, func(g *boardpb.RemovedGroup) bool {
-		return g.Segments > MaxKeySegments || strings.Count(g.Prefix, "/") >= int(g.Segments) || len(g.Prefix) > MaxKeyBytes || g.Count >= most/maxRemovedGroups
+		return g.Segments > MaxKeySegments || strings.Count(g.Prefix, "/") >= int(g.Segments) || len(g.Prefix) > MaxKeyBytes || g.Unfinished > g.Count || g.Count >= most/maxRemovedGroups
 	}), "its counts of removed items are not valid")
 }

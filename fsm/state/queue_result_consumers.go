@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // This file finds the items that may have used the result of another one.
@@ -29,10 +30,11 @@ func (b *board) followDoneAfter(key string, old, l *boardpb.Lease) {
 	}
 }
 
-// Waiters walks through items that needed one item, or had one entry in their after, before this Txn.
+// Waiters walks through items that had one source before this Txn.
 type Waiters struct {
 	Head    string // the item's key, or the entry
 	IsAfter bool
+	Link    lineage.Link
 	index   *links
 	behind  string
 }
@@ -49,26 +51,37 @@ func (w *Waiters) Next() (key string) {
 }
 
 // Rewound is the walk as it began, which is equal for all items that its entry covers.
-func (w *Waiters) Rewound() Waiters { return Waiters{Head: w.Head, IsAfter: w.IsAfter, index: w.index} }
+func (w *Waiters) Rewound() Waiters {
+	return Waiters{Head: w.Head, IsAfter: w.IsAfter, Link: w.Link, index: w.index}
+}
 
-// WaitersOf lists walks that together pass all done and held items which need l or come after it, among others.
+// userIndex leads from the sources with one link to the items that have them.
+type userIndex struct {
+	*links
+	link lineage.Link
+}
+
+func (b *board) userIndexes() [5]userIndex {
+	return [...]userIndex{{&b.neededBy, lineage.Needs}, {&b.onceNeededBy, lineage.Needs},
+		{&b.followers, lineage.After}, {&b.doneFollowers, lineage.After}, {&b.lineage.triggered, lineage.Trigger}}
+}
+
+// WaitersOf lists walks that together pass all done, held and triggered items which have l as a source, among others.
 func (x *Txn) WaitersOf(l *boardpb.Lease) (walks []Waiters) {
-	for _, index := range [...]*links{&x.b.neededBy, &x.b.onceNeededBy} {
-		if index.has(l.Key) {
-			walks = append(walks, Waiters{Head: l.Key, index: index})
-		}
-	}
-	for _, index := range [...]*links{&x.b.followers, &x.b.doneFollowers} {
+	for _, index := range x.b.userIndexes() {
 		if index.pairs.Len() == 0 {
 			continue
 		}
-		if index.has(l.Key) {
-			walks = append(walks, Waiters{Head: l.Key, IsAfter: true, index: index})
+		add := func(head string) {
+			walks = append(walks, Waiters{Head: head, IsAfter: index.link == lineage.After, Link: index.link, index: index.links})
 		}
-		for n := range len(l.Key) + 1 {
+		if index.has(l.Key) {
+			add(l.Key)
+		}
+		for n := 0; index.link == lineage.After && n <= len(l.Key); n++ {
 			index.headsUnder(l.Key[:n]+"*", func(entry string) {
 				if p, _ := ParsePattern(entry); Covers(p, l) {
-					walks = append(walks, Waiters{Head: entry, IsAfter: true, index: index})
+					add(entry)
 				}
 			})
 		}

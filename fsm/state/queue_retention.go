@@ -64,6 +64,9 @@ func (s *State) followRetention(b *board) {
 			next = Deadline{T: t, Board: b.name, Kind: DeadlineRetention}
 		}
 	})
+	if b.lineage.spared.unwanted.Len() > 0 && b.head.closedRev == 0 {
+		next = Deadline{T: overdue, Board: b.name, Kind: DeadlineRetention}
+	}
 	if next == b.retention {
 		return
 	}
@@ -119,6 +122,7 @@ func (x *Txn) Remove(key string) (version uint64) {
 		x.head.keys--
 	}
 	l := x.Lease(key)
+	x.countGone(l)
 	x.noteLost(l)
 	x.endRunsOf(l)
 	x.linkNeeds(l, nil)

@@ -166,6 +166,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 		}
 	}
 	r.replacedInputs(l)
+	r.lineage(l)
 }
 
 func (r *reader) replacedInputs(l *boardpb.Lease) {

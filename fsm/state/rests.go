@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // maxAncestors bounds how many records one reader looks through for what others rest on.
@@ -25,7 +26,7 @@ func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 	}
 	m := &boardpb.Mark{Ref: EntryRef(e)}
 	m.Invalidation = b.Invalidation(m.Ref)
-	if len(e.Cites) > 0 {
+	if len(e.Cites) > 0 || b.ancestryOf(m.Ref) != nil {
 		rests := b.restsOn(m.Ref, e)
 		m.RestsOn, m.More = rests.on, rests.more
 	}
@@ -62,6 +63,7 @@ func RestsText(m *boardpb.Mark, limit int) string {
 // ancestry is what the reads through one Board have found out about citations.
 type ancestry struct {
 	byRef           map[string]*resting
+	scanned         int     // items of patterns
 	firstInvalidRev *uint64 // see mayRestOnInvalid; nil until it is needed
 }
 
@@ -73,38 +75,68 @@ type resting struct {
 
 // walked is a record on the way from an entry down to what it rests on.
 type walked struct {
-	ref   string
-	entry *boardpb.Entry
-	next  int // of cites
+	ref        string
+	rev        uint64
+	below      []string // what it cites, and then what its Ancestry names
+	cited      int      // how many of those it cites
+	incomplete bool
+	next       int // of below
+}
+
+func (b *Board) ancestryOf(ref string) *boardpb.Ancestry {
+	v, _ := ancestryTable.in(b.published).get(ref, b.at)
+	return v
+}
+
+// walk finds what lies directly below a record. e is nil if it is gone.
+func (b *Board) walk(ref string, e *boardpb.Entry) walked {
+	if b.rests == nil {
+		b.rests = &ancestry{byRef: map[string]*resting{}}
+	}
+	stored := b.ancestryOf(ref)
+	w := walked{ref: ref, rev: max(e.GetRev(), stored.GetRev()), below: append(slices.Clip(e.GetCites()), stored.GetRefs()...),
+		cited: len(e.GetCites()), incomplete: stored.GetIncomplete()}
+	for _, entry := range stored.GetPatterns() {
+		p, _ := ParsePattern(entry)
+		b.Today().ItemsOf(nil, lineage.Source{Link: lineage.After, Name: entry}, "", func(l *boardpb.Lease) bool {
+			if l.ResultRef != "" && lineage.EndedRev(l) < w.rev {
+				w.below = append(w.below, keyRef(splitRef(l.ResultRef)))
+			} else if l.Retried.GetRev() > w.rev || l.EarlierAttempts > 0 && l.Rev > w.rev { // it may have had another result then
+				w.incomplete = true
+			}
+			b.rests.scanned++
+			return b.rests.scanned < maxAncestors
+		})
+		_, removed, _ := b.Removed(p)
+		w.incomplete = w.incomplete || removed > 0 || b.rests.scanned >= maxAncestors
+	}
+	return w
 }
 
 // restsOn finds what a record rests on: first what all that it cites rest on, then it. Depth is
 // in a list and not in calls, since a chain may be as long as the board.
 func (b *Board) restsOn(ref string, e *boardpb.Entry) *resting {
-	if b.rests == nil {
-		b.rests = &ancestry{byRef: map[string]*resting{}}
+	if b.rests != nil && b.rests.byRef[ref] != nil {
+		return b.rests.byRef[ref]
 	}
+	way := []walked{b.walk(ref, e)}
 	known := b.rests.byRef
-	if known[ref] != nil {
-		return known[ref]
-	}
-	way := []walked{{ref: ref, entry: e}}
 	known[ref] = &resting{} // citations make no circle; a file from elsewhere might
 	for len(way) > 0 {
 		at := &way[len(way)-1]
-		if at.next == len(at.entry.Cites) {
-			known[at.ref].gather(b, at.entry)
+		if at.next == len(at.below) {
+			known[at.ref].gather(b, at)
 			way = way[:len(way)-1]
 			continue
 		}
-		cited := at.entry.Cites[at.next]
+		cited := at.below[at.next]
 		at.next++
 		if known[cited] != nil || len(known) >= maxAncestors || !canCite(cited) {
 			continue
 		}
-		if below := b.EntryByRef(cited); below != nil {
+		if below := b.EntryByRef(cited); below != nil || b.ancestryOf(cited) != nil {
 			known[cited] = &resting{}
-			way = append(way, walked{ref: cited, entry: below})
+			way = append(way, b.walk(cited, below))
 		}
 	}
 	return known[ref]
@@ -118,15 +150,19 @@ func canCite(ref string) bool {
 
 // mayHideInvalid tells whether a cited record that the walk left out, because it is gone or because
 // there were too many, may rest on an invalidated one.
-func (b *Board) mayHideInvalid(cited string, citedAtRev uint64) bool {
+func (b *Board) mayHideInvalid(by *walked, i int) bool {
+	cited := by.below[i]
 	if !canCite(cited) {
 		return false
+	}
+	if stored := b.ancestryOf(cited); stored != nil {
+		return b.mayRestOnInvalid(stored.Rev)
 	}
 	if e := b.EntryByRef(cited); e != nil {
 		return len(e.Cites) > 0 && b.mayRestOnInvalid(e.Rev)
 	}
 	// If it was invalidated itself, the mark already names it.
-	return b.Invalidation(cited) == nil && b.mayRestOnInvalid(citedAtRev)
+	return i < by.cited && b.Invalidation(cited) == nil && b.mayRestOnInvalid(by.rev)
 }
 
 // mayRestOnInvalid tells whether any invalidated record may have been written by a rev. A record
@@ -147,7 +183,8 @@ func (b *Board) mayRestOnInvalid(rev uint64) bool {
 
 // gather puts together what a record rests on, the nearest first: what it cites, and what that
 // rests on.
-func (r *resting) gather(b *Board, e *boardpb.Entry) {
+func (r *resting) gather(b *Board, w *walked) {
+	r.more = w.incomplete && b.mayRestOnInvalid(w.rev)
 	add := func(ref string) {
 		switch {
 		case slices.Contains(r.on, ref):
@@ -157,15 +194,15 @@ func (r *resting) gather(b *Board, e *boardpb.Entry) {
 			r.on = append(r.on, ref)
 		}
 	}
-	for _, cited := range e.Cites {
+	for _, cited := range w.below {
 		if b.Invalidation(cited) != nil {
 			add(cited)
 		}
 	}
-	for _, cited := range e.Cites {
+	for i, cited := range w.below {
 		below := b.rests.byRef[cited]
 		if below == nil {
-			r.more = r.more || b.mayHideInvalid(cited, e.Rev)
+			r.more = r.more || b.mayHideInvalid(w, i)
 			continue
 		}
 		r.more = r.more || below.more

@@ -99,10 +99,10 @@ func (b *board) priced() uint64 {
 // bookkeepingMemory is the price of the records that the budget never refuses. They have limits of their own.
 func (b *board) bookkeepingMemory() int {
 	records := keptTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() + pairTable.on(b).len() +
-		waitTable.on(b).len() + memberTable.on(b).len()
+		waitTable.on(b).len() + memberTable.on(b).len() + runsTable.on(b).len()
 	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()+triggerTable.on(b).len()) +
 		readersMemory*readerTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes +
-		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
+		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory() + b.lineage.runs.memory + b.lineage.ancestry.memory
 }
 
 // tableMemory is the price of a table's records.
@@ -133,7 +133,7 @@ func retriedStates(rec storedLease, l *boardpb.Lease) int {
 
 // surplusOfLease is what the states of a lease cost beyond their fixed prices.
 func surplusOfLease(rec storedLease, l *boardpb.Lease) int {
-	return retryMemory*retriedStates(rec, l) + replacedListsMemory(rec, l, MaxLeaseStates)
+	return retryMemory*retriedStates(rec, l) + replacedListsMemory(rec, l, MaxLeaseStates) + lineageMemory(l)
 }
 
 // reprice brings the state's total up to date after a change of a board.

@@ -68,6 +68,9 @@ func (b *board) sameOf(key string, k *Key) *sameIndex {
 	s := b.same[key]
 	if s == nil || s.size > 2*len(versions)+64 {
 		s = &sameIndex{versions: map[uint64][]uint64{}}
+		if b.same == nil {
+			b.same = map[string]*sameIndex{}
+		}
 		b.same[key] = s
 	}
 	first := len(versions)

@@ -45,6 +45,8 @@ func (b *board) sound() error {
 	s.followUps()
 	s.rules()
 	s.triggers()
+	s.patternRuns()
+	s.ancestry()
 	s.logs()
 	s.counts()
 	s.reviews()
@@ -134,6 +136,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		s.must(soundOrder(l) && l.PostedPos < max(1, s.b.head.nextQueuePos), "the priority or the prerequisites of %q are not valid", key)
 		s.must(soundAfter(l) && within(l.TimeLimitMs) && l.NeedsPos < max(1, s.b.head.nextQueuePos) && (l.Assignee == "" || CheckName(l.Assignee) == "") &&
 			(!l.Cancelled || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED), "the steering of %q is not valid", key)
+		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}
 	s.bytes += leaseOverhead + lockKeyBytes(key) + pastOverhead*uint64(len(rec.past.versions))

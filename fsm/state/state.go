@@ -29,6 +29,7 @@ type State struct {
 	budget        budget.Entry
 	unsettled     map[string]bool // the boards that have follow-ups
 	owing         map[string]bool // the boards whose triggers have items to post
+	sparing       map[string]bool // those whose retention has spared items
 	logging       map[string]int  // what the logs of each board take of their share
 	logMemory     int             // the sum of that
 	preparation   *preparation    // of the job
@@ -78,6 +79,7 @@ func newState(g *garbage, m *meter) *State {
 		unsettled:   map[string]bool{},
 		logging:     map[string]int{},
 		owing:       map[string]bool{},
+		sparing:     map[string]bool{},
 		touched:     map[string]*board{},
 		shown:       newBoardMap(8),
 	}
@@ -233,6 +235,7 @@ func (s *State) DropBoard(name string) {
 	delete(s.touched, name)
 	delete(s.unsettled, name)
 	delete(s.owing, name)
+	delete(s.sparing, name)
 	s.noteLogs(name, 0)
 	s.shown.Delete(name)
 }
@@ -242,6 +245,7 @@ func (s *State) touch(b *board) {
 	s.followRetention(b)
 	s.noteFollowUps(b)
 	s.noteOwedItems(b)
+	s.noteSparedItems(b)
 	s.noteLogs(b.name, b.logs.memory-b.closedLogMemory())
 	s.reprice(b)
 	if !b.isStale {

@@ -46,4 +46,6 @@ var tables, tableByArm = listTables(
 	plain(pointerTable, "pointer", (*boardpb.Pointer).GetName, (*encoder).pointer, descriptor{commit: (*Txn).commitPointers, fork: (*forking).pointers}),
 	plain(uploadTable, "upload", (*boardpb.Upload).GetId, (*encoder).upload, descriptor{commit: (*Txn).commitUploads}),
 	plain(storedFileTable, "stored_file", (*boardpb.StoredFile).GetSha256, (*encoder).storedFile, descriptor{commit: (*Txn).commitStoredFiles}),
+	plain(runsTable, "pattern_runs", (*boardpb.PatternRuns).GetPattern, (*encoder).patternRuns, descriptor{commit: (*Txn).commitRuns, fork: (*forking).patternRuns}),
+	plain(ancestryTable, "ancestry", (*boardpb.Ancestry).GetRef, (*encoder).ancestry, descriptor{commit: (*Txn).commitAncestry, fork: (*forking).ancestry}),
 )

@@ -19,6 +19,7 @@ type triggerIndex struct {
 	count      int
 	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
 	catchingUp string                                      // the first that is
+	awaited    []*boardpb.Trigger                          // those that a step may wait for; their counts and depths may be out of date
 }
 
 func (e *encoder) trigger(board string, v *boardpb.Trigger) Sum {
@@ -39,6 +40,9 @@ func (b *board) indexTriggers() {
 			*names = append(*names, name)
 		} else {
 			index.byEvent[t.Event].add(p, &[]string{name})
+		}
+		if t.Event == onDone || t.CatchingUp {
+			index.awaited = append(index.awaited, t)
 		}
 		if index.count++; t.CatchingUp && index.catchingUp == "" {
 			index.catchingUp = name

@@ -1,9 +1,12 @@
 package state
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
@@ -33,33 +36,55 @@ func firingMemory(f *boardpb.Firing) int {
 func (b *board) countFirings() {
 	b.firingBytes = 0
 	firingTable.on(b).scan(func(_ string, r *Record[*boardpb.Firing]) bool {
-		b.firingBytes += firingMemory(r.newest())
+		b.followFiring(nil, r.newest())
 		return true
 	})
+}
+
+// followFiring keeps what is derived from a firing. Either state may be nil.
+func (b *board) followFiring(old, f *boardpb.Firing) {
+	b.firingBytes += firingMemory(f) - firingMemory(old)
+	for _, t := range old.GetTriggers() {
+		b.lineage.owed.add(t.Post, 1, -1)
+	}
+	for _, t := range f.GetTriggers() {
+		b.lineage.owed.add(t.Post, 1, +1)
+	}
+	if either := cmp.Or(f, old); either.GetLineage() != nil { // below feature level 5, a firing keeps no mark
+		b.lineage.firings.move(keyOfFiring(either), old.GetLineage().GetCauseItem(), f.GetLineage().GetCauseItem())
+		b.lineage.firings.move(keyOfFiring(either), old.GetRef(), f.GetRef())
+		b.followMark(either.Ref)
+	}
 }
 
 func (x *Txn) commitFirings(at uint64) {
 	for _, ch := range firingTable.staged(x).list {
 		old, _ := firingTable.on(x.b).get(ch.key)
-		x.b.firingBytes += firingMemory(ch.v) - firingMemory(old)
+		x.b.followFiring(old, ch.v)
 	}
 	referStaged(x, firingTable, (*boardpb.Firing).GetAttachments)
 	commitPlain(x, at, firingTable, (*encoder).firing)
 }
 
 func (f *forking) firings() {
-	firingTable.walk(f.then, func(v *boardpb.Firing) bool { return v.Rev <= f.then.Rev() && f.carry("firing", v, 0) })
+	firingTable.walk(f.then, func(v *boardpb.Firing) bool {
+		if then := f.lineageThen(v.Lineage); then != v.Lineage {
+			v = proto.CloneOf(v)
+			v.Lineage = then
+		}
+		return v.Rev <= f.then.Rev() && f.carry("firing", v, 0)
+	})
 }
 
 func isSoundFiring(f *boardpb.Firing, head uint64) bool {
 	ref, why := ParseRef(f.Ref)
 	return why == "" && ref.String() == f.Ref && f.Rev <= head && (len(f.Value) == 0 || json.Valid(f.Value)) && len(f.Triggers) > 0 &&
-		areSoundFiles(f.Attachments) && !slices.ContainsFunc(f.Triggers, func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) })
+		isSoundLineage(f.Lineage) && areSoundFiles(f.Attachments) && !slices.ContainsFunc(f.Triggers, func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) })
 }
 
 // PutFiring stages a firing, or removes one that no trigger owes an item any more.
 func (x *Txn) PutFiring(f *boardpb.Firing) {
-	if len(f.Triggers) == 0 {
+	if x.recheckOwed(f); len(f.Triggers) == 0 {
 		firingTable.put(x, keyOfFiring(f), nil, true)
 	} else {
 		firingTable.put(x, keyOfFiring(f), f, false)

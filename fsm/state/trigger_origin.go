@@ -1,12 +1,17 @@
 package state
 
 import (
+	"strings"
+
+	"raftboard/fsm/internal/budget"
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
-// Origin says what led to an item. It is zero if no trigger did.
+// Origin says what led to an item. Its depth is 0 if no trigger did.
 type Origin struct {
+	Item  string
 	Cause string // the ref of the event's record, if a trigger posted the item itself
 	Depth uint32
 	Chain string
@@ -19,7 +24,7 @@ func hasSoundOrigin(e *boardpb.Entry) bool {
 // OriginOf reads the origin of an item from its input. On a board without triggers, it costs an ordinary item no decoding.
 func (x *Txn) OriginOf(key string) (origin Origin) {
 	l, k := x.Lease(key), x.Key(key)
-	if k == nil || l.GetPostedVersion() == 0 {
+	if origin.Item = key; k == nil || l.GetPostedVersion() == 0 {
 		return origin
 	}
 	var e boardpb.Entry
@@ -33,7 +38,33 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 	if e.Triggered && len(e.Cites) > 0 {
 		origin.Cause = e.Cites[0]
 	}
-	origin.Depth, origin.Chain = e.Depth, e.Chain
+	if origin.Depth, origin.Chain = e.Depth, e.Chain; l.Lineage.GetDepth() > e.Depth {
+		origin.Depth, origin.Chain = l.Lineage.Depth, l.Lineage.Chain
+	}
+	return origin
+}
+
+// OriginOfCited is the deepest origin among the items that pass a test, and that this Txn has cited itself or by their causes.
+func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
+	left := limits.MaxTriggers
+	consider := func(version, cause string) bool {
+		key, number := splitRef(strings.TrimPrefix(version, "kv:"))
+		if cause == "" && x.Lease(key) == nil {
+			key = x.EntryAt(key, number).GetForClaim().GetKey()
+		}
+		if l := x.Lease(key); l.GetPosted() && test(l) {
+			if o := x.OriginOf(key); o.Depth > origin.Depth && (cause == "" || cause == o.Cause) {
+				origin = o
+			}
+		}
+		x.s.budget.Spend(budget.Read)
+		left--
+		return left > 0 && !x.s.budget.Overdrawn()
+	}
+	for _, ref := range x.cited[max(0, len(x.cited)-MaxCites):] {
+		consider(ref, "")
+		eachPair(&x.b.citing, ref+"\x00", func(_, citing string) bool { return consider(citing, ref) })
+	}
 	return origin
 }
 
@@ -60,8 +91,11 @@ func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) 
 }
 
 // EndedBefore tells whether the last attempt at an item had ended before a rev. An edit may have given the item a later
-// rev since, so its earlier states decide.
+// rev since, so below feature level 5 its earlier states decide.
 func (x *Txn) EndedBefore(key string, rev uint64) bool {
 	now, then := x.LeaseBefore(key), (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
+	if x.AtLevel(Level5) && lineage.EndedRev(now) < rev {
+		return true
+	}
 	return then != nil && then.Generation == now.GetGeneration() && then.Status() == now.Status()
 }

@@ -37,6 +37,9 @@ type Txn struct {
 	steering bool // see Steer
 	settling bool // it advances follow-ups
 
+	rechecked bool     // see RecheckFeeders
+	newlyOwed []string // the prefixes of the triggers that owed no item before
+
 	attaches      bool   // it has written a version with files
 	attachedBytes uint64 // of those that did not count for the board before
 
@@ -141,6 +144,7 @@ func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
 	x.changed, x.relinked, x.matched = 0, 0, 0
 	x.attaches, x.attachedBytes = false, 0
+	x.rechecked, x.newlyOwed = false, nil
 	x.discardRules()
 	x.discardGroups()
 	x.newLinks.reset()
@@ -288,6 +292,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.notePosting(old, l)
 	x.forgetAttempts(old, l)
 	x.countReplacedLists(old, l)
+	x.updateLineage(old, l)
 	x.linkNeeds(old, l)
 	flipped := x.linkAfter(old, l)
 	x.countForRules(old, l)
@@ -306,6 +311,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	leaseTable.put(x, l.Key, l, false)
 	x.updateDependents(old, l)
 	x.updateFollowers(flipped)
+	x.tellDescendants(old, l)
 }
 
 func holder(l *boardpb.Lease) string {

@@ -67,6 +67,9 @@ func (s *State) Publish(last *View) *View {
 		v.overdue, v.pending, v.unsettled = v.overdue || len(s.UnsettledBoards()) > 0, true, true
 	}
 	v.pending = v.pending || len(s.owing) > 0 // ticks look for room
+	if _, key := s.CrowdedOut(nil); key != "" {
+		v.overdue, v.pending = true, true
+	}
 	if j := s.Job(); j != nil {
 		v.overdue, v.forkSource = true, s.forkSource
 		if p := s.preparation; p != nil && p.result != nil {
@@ -87,6 +90,7 @@ func (b *board) publish(at uint64) *published {
 		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), followers: b.followers.publish(),
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
 		references: b.references.publish(), storedBytes: b.store.bytes.publish(),
+		owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(),
 	})
 }
 

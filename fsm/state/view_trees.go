@@ -17,6 +17,8 @@ type publishedTrees struct {
 	authors     *authorMap
 	references  *numberMap
 	storedBytes *numberMap
+	owed        *numberMap
+	naming      *stringSet
 }
 
 func treesOf(b *Board) *publishedTrees { return b.trees.(*publishedTrees) }

@@ -138,5 +138,5 @@ func stepOrNil(x *state.Txn) *boardpb.Result {
 func sum(a, b *boardpb.Tally) *boardpb.Tally {
 	return &boardpb.Tally{Changed: a.GetChanged() + b.GetChanged(), Dependents: a.GetDependents() + b.GetDependents(), Held: a.GetHeld() + b.GetHeld(),
 		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped(), Done: a.GetDone() + b.GetDone(),
-		Outdated: a.GetOutdated() + b.GetOutdated(), OutdatedKeys: firstKeys(slices.Concat(a.GetOutdatedKeys(), b.GetOutdatedKeys()))}
+		Withdrawn: a.GetWithdrawn() + b.GetWithdrawn(), Outdated: a.GetOutdated() + b.GetOutdated(), OutdatedKeys: firstKeys(slices.Concat(a.GetOutdatedKeys(), b.GetOutdatedKeys()))}
 }

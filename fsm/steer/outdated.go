@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/lineage"
 )
 
 // A done or held item is outdated if it began with a result that has been sent back since. That follows from the
@@ -42,6 +43,12 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 				continue
 			}
 			switch user := r.x.Lease(key); {
+			case walk.Link == lineage.Trigger:
+				if r.isStale(user, s) {
+					r.found[key] = true
+					return user
+				}
+				s.passed = true
 			case user.Status() != done && user.Status() != held:
 			case attempts.Outdates(s.item, user, s.goesBack, walk.IsAfter):
 				r.found[key] = true
@@ -53,6 +60,33 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 		r.exhausted[walk.Rewound()] = !s.passed
 	}
 	return nil
+}
+
+// isStale tells whether a trigger has posted an item for a result of the source that does not stand. A reviewer who
+// sends that result back may still finish its own item.
+func (r retrier) isStale(user *boardpb.Lease, s *source) bool {
+	wentBack := lineage.Source{Link: lineage.Trigger}.Includes(user, s.item) && (s.goesBack || s.item.Status() != done)
+	return (wentBack || lineage.CauseIsOutdated(user.Lineage)) && !user.Cancelled && user.Key != r.ownItem
+}
+
+// withdraw cancels such an item, because a redo would only repeat its copy of the old result. If it is done, its own result goes back.
+func (r retrier) withdraw(l *boardpb.Lease, cause string) {
+	if r.tally.Withdrawn++; l.Status() == held {
+		r.tally.Held++
+	}
+	if r.items.DryRun {
+		return
+	}
+	r.changes += 2 * weight(len(l.Needs)+len(l.After))
+	if l.Status() == done {
+		board.Requeue(r.x, l, "")
+	}
+	board.CancelItem(r.x, r.x.Lease(l.Key), "it was posted for a result of "+cause+" that was sent back")
+}
+
+// mayWithdrawOwed is mayChange and inScope for an item that a trigger has yet to post.
+func (r retrier) mayWithdrawOwed(t *boardpb.Trigger) bool {
+	return (r.isAdmin || t.Author == board.Caller(r.x)) && board.ReachesTrigger(r.x, t)
 }
 
 func (r retrier) inScope(l *boardpb.Lease) bool {
@@ -120,6 +154,9 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 	for path := []source{root}; !r.full(); {
 		top := &path[len(path)-1]
 		user := r.nextOutdated(top)
+		if user == nil {
+			r.tally.Withdrawn += r.x.WithdrawOwed(top.item, top.goesBack, r.items.DryRun, r.mayWithdrawOwed)
+		}
 		switch {
 		case user == nil && len(path) == 1:
 			r.tally.Forbidden += forbidden
@@ -143,7 +180,11 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 // redoOne reports false if the item could not run again.
 func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	selected, note := r.selects(l), "it used a result of "+cause+" that was sent back"
-	if l = r.x.Lease(l.Key); l.Status() == done && r.check(l) != nil {
+	if l = r.x.Lease(l.Key); l.Lineage.GetCauseItem() == cause {
+		r.withdraw(l, cause)
+		return true
+	}
+	if l.Status() == done && r.check(l) != nil {
 		return false
 	}
 	switch {

@@ -16,6 +16,7 @@ type retrier struct {
 	entered map[string]bool // keys, and patterns of after, that this step has gone into
 
 	dependents bool
+	ownItem    string                 // under which the command runs
 	found      map[string]bool        // the outdated items that this step has met
 	exhausted  map[state.Waiters]bool // the walks that can find no more of them
 	witness    map[string]string      // by pattern of after: an item that an earlier step has sent back, or "" if there is none
@@ -25,6 +26,9 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, entered: map[string]bool{},
 		dependents: op.Dependents, found: map[string]bool{}, exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
 	r.anyStatus = op.Dependents // an earlier step or command may have sent the result back
+	if x.AtLevel(state.Level5) {
+		r.ownItem = board.OriginOfWork(x).Item
+	}
 	if r.upToRev == 0 {
 		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
 	}

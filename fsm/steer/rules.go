@@ -28,7 +28,9 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
 		}
-		x.PutRule(rule)
+		if x.PutRule(rule); old.Paused != rule.Paused || old.Open != rule.Open {
+			x.RecheckFeeders()
+		}
 	}
 	switch {
 	case op.Open == nil, *op.Open && old.Open && x.AtLevel(state.Level4):

@@ -1807,7 +1807,8 @@ func (x *EventsQuery) GetTo() string {
 type QueueQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	Sums          bool                   `protobuf:"varint,2,opt,name=sums,proto3" json:"sums,omitempty"` // also add up what the jobs have counted; this reads each item that has counts
+	Sums          bool                   `protobuf:"varint,2,opt,name=sums,proto3" json:"sums,omitempty"`      // also add up what the jobs have counted; this reads each item that has counts
+	Feeders       *FeedersQuery          `protobuf:"bytes,3,opt,name=feeders,proto3" json:"feeders,omitempty"` // also count the items that feed the pattern through triggers; this reads the unfinished ones
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1856,6 +1857,65 @@ func (x *QueueQuery) GetSums() bool {
 	return false
 }
 
+func (x *QueueQuery) GetFeeders() *FeedersQuery {
+	if x != nil {
+		return x.Feeders
+	}
+	return nil
+}
+
+type FeedersQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PostedBefore  uint64                 `protobuf:"varint,1,opt,name=posted_before,json=postedBefore,proto3" json:"posted_before,omitempty"` // Feeders.posted_before of the first answer of this wait; 0: the wait begins now
+	UnderItem     string                 `protobuf:"bytes,2,opt,name=under_item,json=underItem,proto3" json:"under_item,omitempty"`           // the caller's own item; neither it nor what waits for it is awaited
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FeedersQuery) Reset() {
+	*x = FeedersQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FeedersQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FeedersQuery) ProtoMessage() {}
+
+func (x *FeedersQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FeedersQuery.ProtoReflect.Descriptor instead.
+func (*FeedersQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *FeedersQuery) GetPostedBefore() uint64 {
+	if x != nil {
+		return x.PostedBefore
+	}
+	return 0
+}
+
+func (x *FeedersQuery) GetUnderItem() string {
+	if x != nil {
+		return x.UnderItem
+	}
+	return ""
+}
+
 // RulesQuery asks for the rules whose patterns overlap a pattern, with the counts of their items.
 type RulesQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1866,7 +1926,7 @@ type RulesQuery struct {
 
 func (x *RulesQuery) Reset() {
 	*x = RulesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[11]
+	mi := &file_transport_pb_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1878,7 +1938,7 @@ func (x *RulesQuery) String() string {
 func (*RulesQuery) ProtoMessage() {}
 
 func (x *RulesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[11]
+	mi := &file_transport_pb_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1891,7 +1951,7 @@ func (x *RulesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesQuery.ProtoReflect.Descriptor instead.
 func (*RulesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{11}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RulesQuery) GetPattern() string {
@@ -1910,7 +1970,7 @@ type RulesAnswer struct {
 
 func (x *RulesAnswer) Reset() {
 	*x = RulesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1922,7 +1982,7 @@ func (x *RulesAnswer) String() string {
 func (*RulesAnswer) ProtoMessage() {}
 
 func (x *RulesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1935,7 +1995,7 @@ func (x *RulesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesAnswer.ProtoReflect.Descriptor instead.
 func (*RulesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RulesAnswer) GetRules() []*RuleRow {
@@ -1958,7 +2018,7 @@ type RuleRow struct {
 
 func (x *RuleRow) Reset() {
 	*x = RuleRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2030,7 @@ func (x *RuleRow) String() string {
 func (*RuleRow) ProtoMessage() {}
 
 func (x *RuleRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2043,7 @@ func (x *RuleRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleRow.ProtoReflect.Descriptor instead.
 func (*RuleRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RuleRow) GetRule() *pb.QueueRule {
@@ -2031,7 +2091,7 @@ type EndingsQuery struct {
 
 func (x *EndingsQuery) Reset() {
 	*x = EndingsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2043,7 +2103,7 @@ func (x *EndingsQuery) String() string {
 func (*EndingsQuery) ProtoMessage() {}
 
 func (x *EndingsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2056,7 +2116,7 @@ func (x *EndingsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndingsQuery.ProtoReflect.Descriptor instead.
 func (*EndingsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *EndingsQuery) GetLoops() []string {
@@ -2075,7 +2135,7 @@ type EndingsAnswer struct {
 
 func (x *EndingsAnswer) Reset() {
 	*x = EndingsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2087,7 +2147,7 @@ func (x *EndingsAnswer) String() string {
 func (*EndingsAnswer) ProtoMessage() {}
 
 func (x *EndingsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2100,7 +2160,7 @@ func (x *EndingsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndingsAnswer.ProtoReflect.Descriptor instead.
 func (*EndingsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *EndingsAnswer) GetEnded() []*pb.Ended {
@@ -2124,7 +2184,7 @@ type ResultsQuery struct {
 
 func (x *ResultsQuery) Reset() {
 	*x = ResultsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2196,7 @@ func (x *ResultsQuery) String() string {
 func (*ResultsQuery) ProtoMessage() {}
 
 func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2209,7 @@ func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsQuery.ProtoReflect.Descriptor instead.
 func (*ResultsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ResultsQuery) GetPattern() string {
@@ -2206,7 +2266,7 @@ type SearchQuery struct {
 
 func (x *SearchQuery) Reset() {
 	*x = SearchQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2278,7 @@ func (x *SearchQuery) String() string {
 func (*SearchQuery) ProtoMessage() {}
 
 func (x *SearchQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2291,7 @@ func (x *SearchQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchQuery.ProtoReflect.Descriptor instead.
 func (*SearchQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SearchQuery) GetPattern() string {
@@ -2315,7 +2375,7 @@ type FailuresQuery struct {
 
 func (x *FailuresQuery) Reset() {
 	*x = FailuresQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2387,7 @@ func (x *FailuresQuery) String() string {
 func (*FailuresQuery) ProtoMessage() {}
 
 func (x *FailuresQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2400,7 @@ func (x *FailuresQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailuresQuery.ProtoReflect.Descriptor instead.
 func (*FailuresQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FailuresQuery) GetPattern() string {
@@ -2369,7 +2429,7 @@ type GraphQuery struct {
 
 func (x *GraphQuery) Reset() {
 	*x = GraphQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2441,7 @@ func (x *GraphQuery) String() string {
 func (*GraphQuery) ProtoMessage() {}
 
 func (x *GraphQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2454,7 @@ func (x *GraphQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphQuery.ProtoReflect.Descriptor instead.
 func (*GraphQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GraphQuery) GetKey() string {
@@ -2430,7 +2490,7 @@ type WorkersQuery struct {
 
 func (x *WorkersQuery) Reset() {
 	*x = WorkersQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2442,7 +2502,7 @@ func (x *WorkersQuery) String() string {
 func (*WorkersQuery) ProtoMessage() {}
 
 func (x *WorkersQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2455,7 +2515,7 @@ func (x *WorkersQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkersQuery.ProtoReflect.Descriptor instead.
 func (*WorkersQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WorkersQuery) GetPattern() string {
@@ -2491,7 +2551,7 @@ type ActivityQuery struct {
 
 func (x *ActivityQuery) Reset() {
 	*x = ActivityQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2563,7 @@ func (x *ActivityQuery) String() string {
 func (*ActivityQuery) ProtoMessage() {}
 
 func (x *ActivityQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2576,7 @@ func (x *ActivityQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityQuery.ProtoReflect.Descriptor instead.
 func (*ActivityQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ActivityQuery) GetPattern() string {
@@ -2550,7 +2610,7 @@ type ForecastQuery struct {
 
 func (x *ForecastQuery) Reset() {
 	*x = ForecastQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2562,7 +2622,7 @@ func (x *ForecastQuery) String() string {
 func (*ForecastQuery) ProtoMessage() {}
 
 func (x *ForecastQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2575,7 +2635,7 @@ func (x *ForecastQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastQuery.ProtoReflect.Descriptor instead.
 func (*ForecastQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ForecastQuery) GetPatterns() []string {
@@ -2596,7 +2656,7 @@ type SearchAnswer struct {
 
 func (x *SearchAnswer) Reset() {
 	*x = SearchAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2668,7 @@ func (x *SearchAnswer) String() string {
 func (*SearchAnswer) ProtoMessage() {}
 
 func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2681,7 @@ func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchAnswer.ProtoReflect.Descriptor instead.
 func (*SearchAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SearchAnswer) GetRows() []*SearchRow {
@@ -2664,7 +2724,7 @@ type SearchRow struct {
 
 func (x *SearchRow) Reset() {
 	*x = SearchRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2676,7 +2736,7 @@ func (x *SearchRow) String() string {
 func (*SearchRow) ProtoMessage() {}
 
 func (x *SearchRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2689,7 +2749,7 @@ func (x *SearchRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRow.ProtoReflect.Descriptor instead.
 func (*SearchRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SearchRow) GetKey() string {
@@ -2785,7 +2845,7 @@ type Preview struct {
 
 func (x *Preview) Reset() {
 	*x = Preview{}
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2797,7 +2857,7 @@ func (x *Preview) String() string {
 func (*Preview) ProtoMessage() {}
 
 func (x *Preview) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2810,7 +2870,7 @@ func (x *Preview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Preview.ProtoReflect.Descriptor instead.
 func (*Preview) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Preview) GetText() string {
@@ -2874,7 +2934,7 @@ type FailuresAnswer struct {
 
 func (x *FailuresAnswer) Reset() {
 	*x = FailuresAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2886,7 +2946,7 @@ func (x *FailuresAnswer) String() string {
 func (*FailuresAnswer) ProtoMessage() {}
 
 func (x *FailuresAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2899,7 +2959,7 @@ func (x *FailuresAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailuresAnswer.ProtoReflect.Descriptor instead.
 func (*FailuresAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FailuresAnswer) GetGroups() []*FailureGroup {
@@ -2946,7 +3006,7 @@ type FailureGroup struct {
 
 func (x *FailureGroup) Reset() {
 	*x = FailureGroup{}
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2958,7 +3018,7 @@ func (x *FailureGroup) String() string {
 func (*FailureGroup) ProtoMessage() {}
 
 func (x *FailureGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2971,7 +3031,7 @@ func (x *FailureGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureGroup.ProtoReflect.Descriptor instead.
 func (*FailureGroup) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FailureGroup) GetId() string {
@@ -3033,7 +3093,7 @@ type GraphAnswer struct {
 
 func (x *GraphAnswer) Reset() {
 	*x = GraphAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3045,7 +3105,7 @@ func (x *GraphAnswer) String() string {
 func (*GraphAnswer) ProtoMessage() {}
 
 func (x *GraphAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3058,7 +3118,7 @@ func (x *GraphAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphAnswer.ProtoReflect.Descriptor instead.
 func (*GraphAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GraphAnswer) GetNodes() []*GraphNode {
@@ -3089,7 +3149,7 @@ type GraphNode struct {
 
 func (x *GraphNode) Reset() {
 	*x = GraphNode{}
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3161,7 @@ func (x *GraphNode) String() string {
 func (*GraphNode) ProtoMessage() {}
 
 func (x *GraphNode) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3174,7 @@ func (x *GraphNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphNode.ProtoReflect.Descriptor instead.
 func (*GraphNode) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GraphNode) GetKey() string {
@@ -3171,7 +3231,7 @@ type GraphEdge struct {
 
 func (x *GraphEdge) Reset() {
 	*x = GraphEdge{}
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3183,7 +3243,7 @@ func (x *GraphEdge) String() string {
 func (*GraphEdge) ProtoMessage() {}
 
 func (x *GraphEdge) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3196,7 +3256,7 @@ func (x *GraphEdge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphEdge.ProtoReflect.Descriptor instead.
 func (*GraphEdge) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GraphEdge) GetFrom() string {
@@ -3232,7 +3292,7 @@ type WorkersAnswer struct {
 
 func (x *WorkersAnswer) Reset() {
 	*x = WorkersAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3244,7 +3304,7 @@ func (x *WorkersAnswer) String() string {
 func (*WorkersAnswer) ProtoMessage() {}
 
 func (x *WorkersAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3257,7 +3317,7 @@ func (x *WorkersAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkersAnswer.ProtoReflect.Descriptor instead.
 func (*WorkersAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WorkersAnswer) GetWorkers() []*WorkerRow {
@@ -3307,7 +3367,7 @@ type WorkerRow struct {
 
 func (x *WorkerRow) Reset() {
 	*x = WorkerRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3379,7 @@ func (x *WorkerRow) String() string {
 func (*WorkerRow) ProtoMessage() {}
 
 func (x *WorkerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3392,7 @@ func (x *WorkerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRow.ProtoReflect.Descriptor instead.
 func (*WorkerRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WorkerRow) GetName() string {
@@ -3425,7 +3485,7 @@ type ActivityAnswer struct {
 
 func (x *ActivityAnswer) Reset() {
 	*x = ActivityAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3497,7 @@ func (x *ActivityAnswer) String() string {
 func (*ActivityAnswer) ProtoMessage() {}
 
 func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3510,7 @@ func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityAnswer.ProtoReflect.Descriptor instead.
 func (*ActivityAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ActivityAnswer) GetPoints() []*ActivityPoint {
@@ -3506,7 +3566,7 @@ type ActivityPoint struct {
 
 func (x *ActivityPoint) Reset() {
 	*x = ActivityPoint{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3518,7 +3578,7 @@ func (x *ActivityPoint) String() string {
 func (*ActivityPoint) ProtoMessage() {}
 
 func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3531,7 +3591,7 @@ func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityPoint.ProtoReflect.Descriptor instead.
 func (*ActivityPoint) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ActivityPoint) GetWallMs() int64 {
@@ -3606,7 +3666,7 @@ type ForecastAnswer struct {
 
 func (x *ForecastAnswer) Reset() {
 	*x = ForecastAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3678,7 @@ func (x *ForecastAnswer) String() string {
 func (*ForecastAnswer) ProtoMessage() {}
 
 func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3691,7 @@ func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastAnswer.ProtoReflect.Descriptor instead.
 func (*ForecastAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ForecastAnswer) GetQueues() []*Forecast {
@@ -3656,7 +3716,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3668,7 +3728,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3681,7 +3741,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Forecast) GetPattern() string {
@@ -3743,7 +3803,7 @@ type DesksQuery struct {
 
 func (x *DesksQuery) Reset() {
 	*x = DesksQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3755,7 +3815,7 @@ func (x *DesksQuery) String() string {
 func (*DesksQuery) ProtoMessage() {}
 
 func (x *DesksQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3768,7 +3828,7 @@ func (x *DesksQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksQuery.ProtoReflect.Descriptor instead.
 func (*DesksQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DesksQuery) GetAfter() string {
@@ -3788,7 +3848,7 @@ type DesksAnswer struct {
 
 func (x *DesksAnswer) Reset() {
 	*x = DesksAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3800,7 +3860,7 @@ func (x *DesksAnswer) String() string {
 func (*DesksAnswer) ProtoMessage() {}
 
 func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3813,7 +3873,7 @@ func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksAnswer.ProtoReflect.Descriptor instead.
 func (*DesksAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DesksAnswer) GetDesks() []string {
@@ -3838,7 +3898,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3850,7 +3910,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3863,7 +3923,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 type StatsQuery struct {
@@ -3875,7 +3935,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3887,7 +3947,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3900,7 +3960,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *StatsQuery) GetRoom() bool {
@@ -3918,7 +3978,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +3990,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4003,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -3962,7 +4022,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4034,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4047,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -4050,7 +4110,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4122,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4135,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -4116,7 +4176,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4128,7 +4188,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4141,7 +4201,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -4213,7 +4273,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4225,7 +4285,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4238,7 +4298,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -4285,7 +4345,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4357,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4370,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -4329,7 +4389,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4401,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4414,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -4375,7 +4435,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4447,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4460,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -4434,7 +4494,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4446,7 +4506,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4459,7 +4519,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -4489,7 +4549,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4501,7 +4561,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4514,7 +4574,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -4557,7 +4617,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4569,7 +4629,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4582,7 +4642,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -4617,7 +4677,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4629,7 +4689,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4642,7 +4702,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -4675,7 +4735,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4687,7 +4747,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4700,7 +4760,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 type ExecutionsAnswer struct {
@@ -4712,7 +4772,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4724,7 +4784,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4737,7 +4797,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -4759,7 +4819,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4771,7 +4831,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4784,7 +4844,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -4882,7 +4942,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +4954,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +4967,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -5808,7 +5868,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5820,7 +5880,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5833,7 +5893,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -5890,7 +5950,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +5962,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5915,7 +5975,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -5966,7 +6026,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5978,7 +6038,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5991,7 +6051,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListItem) GetKey() string {
@@ -6089,7 +6149,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6161,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6174,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -6150,7 +6210,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6162,7 +6222,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6175,7 +6235,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -6216,7 +6276,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6228,7 +6288,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6241,7 +6301,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -6278,7 +6338,7 @@ type LeaseRow struct {
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6290,7 +6350,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6303,7 +6363,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -6402,13 +6462,15 @@ type QueueAnswer struct {
 	ForOthers     uint64      `protobuf:"varint,5,opt,name=for_others,json=forOthers,proto3" json:"for_others,omitempty"` // ready, delayed, held and blocked items, not stuck, that are assigned to another name than the caller's
 	Rules         []*RuleRow  `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`                           // those that overlap the pattern, as far as the caller may read them
 	Sums          []*pb.Count `protobuf:"bytes,7,rep,name=sums,proto3" json:"sums,omitempty"`                             // of all attempts at the items that are on the board, by name
+	Owed          uint64      `protobuf:"varint,8,opt,name=owed,proto3" json:"owed,omitempty"`                            // items that triggers have yet to post, because the board is full. counts has them as blocked
+	Feeders       *Feeders    `protobuf:"bytes,9,opt,name=feeders,proto3" json:"feeders,omitempty"`                       // if the query asks for them, and a trigger on done items feeds the pattern
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueAnswer) Reset() {
 	*x = QueueAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6420,7 +6482,7 @@ func (x *QueueAnswer) String() string {
 func (*QueueAnswer) ProtoMessage() {}
 
 func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6433,7 +6495,7 @@ func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
 func (*QueueAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
@@ -6485,6 +6547,113 @@ func (x *QueueAnswer) GetSums() []*pb.Count {
 	return nil
 }
 
+func (x *QueueAnswer) GetOwed() uint64 {
+	if x != nil {
+		return x.Owed
+	}
+	return 0
+}
+
+func (x *QueueAnswer) GetFeeders() *Feeders {
+	if x != nil {
+		return x.Feeders
+	}
+	return nil
+}
+
+// Feeders counts the unfinished items whose completion makes triggers post items of a pattern, directly or through others.
+type Feeders struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Awaited       uint64                 `protobuf:"varint,1,opt,name=awaited,proto3" json:"awaited,omitempty"` // they existed when the wait began, or come from items that did, and can run
+	Later         uint64                 `protobuf:"varint,2,opt,name=later,proto3" json:"later,omitempty"`
+	Paused        uint64                 `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
+	Parked        uint64                 `protobuf:"varint,4,opt,name=parked,proto3" json:"parked,omitempty"`
+	Stuck         uint64                 `protobuf:"varint,5,opt,name=stuck,proto3" json:"stuck,omitempty"`
+	PostedBefore  uint64                 `protobuf:"varint,6,opt,name=posted_before,json=postedBefore,proto3" json:"posted_before,omitempty"`
+	Patterns      []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"` // of these items, as far as the caller may read them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Feeders) Reset() {
+	*x = Feeders{}
+	mi := &file_transport_pb_service_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Feeders) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Feeders) ProtoMessage() {}
+
+func (x *Feeders) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Feeders.ProtoReflect.Descriptor instead.
+func (*Feeders) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *Feeders) GetAwaited() uint64 {
+	if x != nil {
+		return x.Awaited
+	}
+	return 0
+}
+
+func (x *Feeders) GetLater() uint64 {
+	if x != nil {
+		return x.Later
+	}
+	return 0
+}
+
+func (x *Feeders) GetPaused() uint64 {
+	if x != nil {
+		return x.Paused
+	}
+	return 0
+}
+
+func (x *Feeders) GetParked() uint64 {
+	if x != nil {
+		return x.Parked
+	}
+	return 0
+}
+
+func (x *Feeders) GetStuck() uint64 {
+	if x != nil {
+		return x.Stuck
+	}
+	return 0
+}
+
+func (x *Feeders) GetPostedBefore() uint64 {
+	if x != nil {
+		return x.PostedBefore
+	}
+	return 0
+}
+
+func (x *Feeders) GetPatterns() []string {
+	if x != nil {
+		return x.Patterns
+	}
+	return nil
+}
+
 type ResultsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*ItemResult          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
@@ -6497,7 +6666,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6509,7 +6678,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6522,7 +6691,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -6566,7 +6735,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6578,7 +6747,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6591,7 +6760,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -6639,13 +6808,14 @@ type ItemResult struct {
 	Attachments      []*pb.Attachment       `protobuf:"bytes,18,rep,name=attachments,proto3" json:"attachments,omitempty"`                              // of result_ref
 	InputAttachments []*pb.Attachment       `protobuf:"bytes,19,rep,name=input_attachments,json=inputAttachments,proto3" json:"input_attachments,omitempty"`
 	InputRef         string                 `protobuf:"bytes,20,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // with input_attachments: key@version
+	Gaps             *pb.InputGaps          `protobuf:"bytes,32,opt,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6657,7 +6827,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6670,7 +6840,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -6827,6 +6997,13 @@ func (x *ItemResult) GetInputRef() string {
 	return ""
 }
 
+func (x *ItemResult) GetGaps() *pb.InputGaps {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
+}
+
 type EventsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*pb.Event            `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -6839,7 +7016,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6851,7 +7028,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6864,7 +7041,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -6908,7 +7085,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6920,7 +7097,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6933,7 +7110,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -6993,7 +7170,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7005,7 +7182,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7018,7 +7195,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -7132,7 +7309,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7321,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7334,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -7197,7 +7374,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7209,7 +7386,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7222,7 +7399,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -7286,7 +7463,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7298,7 +7475,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7311,7 +7488,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -7358,7 +7535,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7370,7 +7547,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7383,7 +7560,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -7454,7 +7631,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7466,7 +7643,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7479,7 +7656,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -7520,7 +7697,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7532,7 +7709,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7545,7 +7722,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -7581,7 +7758,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7593,7 +7770,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7606,7 +7783,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BoardRow) GetName() string {
@@ -7702,7 +7879,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7714,7 +7891,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7727,7 +7904,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -7815,7 +7992,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7827,7 +8004,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7840,7 +8017,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -7991,7 +8168,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8003,7 +8180,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8016,7 +8193,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -8074,7 +8251,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8086,7 +8263,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8099,7 +8276,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -8153,7 +8330,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8165,7 +8342,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8178,7 +8355,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -8241,7 +8418,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8253,7 +8430,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8266,7 +8443,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -8308,7 +8485,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8320,7 +8497,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8333,7 +8510,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -8409,7 +8586,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8421,7 +8598,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8434,7 +8611,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -8462,7 +8639,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8474,7 +8651,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8487,7 +8664,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -8525,7 +8702,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8537,7 +8714,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8550,7 +8727,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -8594,7 +8771,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8606,7 +8783,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8619,7 +8796,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -8665,7 +8842,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8677,7 +8854,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8690,7 +8867,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -8752,7 +8929,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8764,7 +8941,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8777,7 +8954,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -8805,7 +8982,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8817,7 +8994,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8830,7 +9007,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -8873,7 +9050,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8885,7 +9062,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8898,7 +9075,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -9000,7 +9177,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9012,7 +9189,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9025,7 +9202,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 type SessionResponse struct {
@@ -9050,7 +9227,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9062,7 +9239,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9075,7 +9252,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -9172,7 +9349,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9184,7 +9361,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9197,7 +9374,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -9235,7 +9412,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9247,7 +9424,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9260,7 +9437,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -9387,7 +9564,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9399,7 +9576,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9412,7 +9589,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -9543,7 +9720,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9555,7 +9732,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9568,7 +9745,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -9596,7 +9773,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9608,7 +9785,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9621,7 +9798,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -9651,7 +9828,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9663,7 +9840,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9676,7 +9853,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -9716,7 +9893,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9728,7 +9905,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9741,7 +9918,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -9760,7 +9937,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9772,7 +9949,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9785,7 +9962,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -9807,7 +9984,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9819,7 +9996,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9832,7 +10009,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -9872,7 +10049,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9884,7 +10061,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9897,7 +10074,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -9918,7 +10095,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9930,7 +10107,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9943,7 +10120,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -9982,7 +10159,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9994,7 +10171,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10007,7 +10184,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -10081,7 +10258,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10093,7 +10270,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10106,7 +10283,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -10167,7 +10344,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10179,7 +10356,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10192,7 +10369,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -10211,7 +10388,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10223,7 +10400,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10236,7 +10413,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -10255,7 +10432,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10267,7 +10444,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10280,7 +10457,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -10314,7 +10491,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10326,7 +10503,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10339,7 +10516,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -10470,7 +10647,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10482,7 +10659,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10495,7 +10672,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -10594,7 +10771,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10606,7 +10783,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10619,7 +10796,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *NodeState) GetId() string {
@@ -10907,7 +11084,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +11096,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +11109,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -10975,7 +11152,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10987,7 +11164,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11000,7 +11177,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -11081,7 +11258,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11093,7 +11270,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11106,7 +11283,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 type NodesResponse struct {
@@ -11118,7 +11295,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11130,7 +11307,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11143,7 +11320,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -11162,7 +11339,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11174,7 +11351,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11187,7 +11364,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *AddRequest) GetName() string {
@@ -11206,7 +11383,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11218,7 +11395,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11231,7 +11408,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -11251,7 +11428,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11263,7 +11440,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11276,7 +11453,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -11302,7 +11479,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11314,7 +11491,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11327,7 +11504,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -11346,7 +11523,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11358,7 +11535,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11371,7 +11548,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -11390,7 +11567,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11402,7 +11579,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11415,7 +11592,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -11434,7 +11611,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11446,7 +11623,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11459,7 +11636,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -11478,7 +11655,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11490,7 +11667,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11503,7 +11680,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -11522,7 +11699,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11534,7 +11711,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11547,7 +11724,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -11566,7 +11743,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11578,7 +11755,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11591,7 +11768,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -11613,7 +11790,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11625,7 +11802,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11638,7 +11815,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -11681,7 +11858,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11693,7 +11870,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11706,7 +11883,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -11746,7 +11923,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11758,7 +11935,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11771,7 +11948,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -11792,7 +11969,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11804,7 +11981,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11817,7 +11994,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -11849,7 +12026,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11861,7 +12038,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11874,7 +12051,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 type MembersResponse struct {
@@ -11895,7 +12072,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11907,7 +12084,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11920,7 +12097,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -12004,7 +12181,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12016,7 +12193,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12029,7 +12206,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -12066,7 +12243,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12078,7 +12255,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12091,7 +12268,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -12146,7 +12323,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12158,7 +12335,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12171,7 +12348,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -12248,7 +12425,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12260,7 +12437,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12273,7 +12450,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -12308,7 +12485,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12320,7 +12497,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12333,7 +12510,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -12369,7 +12546,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12381,7 +12558,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12394,7 +12571,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -12436,7 +12613,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12448,7 +12625,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12461,7 +12638,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -12501,7 +12678,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12513,7 +12690,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12526,7 +12703,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -12584,7 +12761,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12596,7 +12773,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12609,7 +12786,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -12656,7 +12833,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12668,7 +12845,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12681,7 +12858,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -12701,7 +12878,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12713,7 +12890,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12726,7 +12903,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -12752,7 +12929,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12764,7 +12941,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12777,7 +12954,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -12797,7 +12974,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12809,7 +12986,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12822,7 +12999,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -12848,7 +13025,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12860,7 +13037,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12873,7 +13050,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -12894,7 +13071,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12906,7 +13083,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12919,7 +13096,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -12952,7 +13129,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12964,7 +13141,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12977,7 +13154,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -12996,7 +13173,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13008,7 +13185,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13021,7 +13198,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13152,11 +13329,16 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05kinds\x18\x05 \x03(\x0e2\x18.raftboard.board.v1.KindR\x05kinds\x12\x1a\n" +
 	"\bpatterns\x18\x06 \x03(\tR\bpatterns\x12%\n" +
 	"\x0eexclude_author\x18\a \x01(\tR\rexcludeAuthor\x12\x0e\n" +
-	"\x02to\x18\b \x01(\tR\x02to\":\n" +
+	"\x02to\x18\b \x01(\tR\x02to\"p\n" +
 	"\n" +
 	"QueueQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
-	"\x04sums\x18\x02 \x01(\bR\x04sums\"&\n" +
+	"\x04sums\x18\x02 \x01(\bR\x04sums\x124\n" +
+	"\afeeders\x18\x03 \x01(\v2\x1a.raftboard.v1.FeedersQueryR\afeeders\"R\n" +
+	"\fFeedersQuery\x12#\n" +
+	"\rposted_before\x18\x01 \x01(\x04R\fpostedBefore\x12\x1d\n" +
+	"\n" +
+	"under_item\x18\x02 \x01(\tR\tunderItem\"&\n" +
 	"\n" +
 	"RulesQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\":\n" +
@@ -13516,7 +13698,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04rule\x18\n" +
 	" \x01(\tR\x04rule\x122\n" +
 	"\arunning\x18\v \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12/\n" +
-	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\xa2\x02\n" +
+	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\xe7\x02\n" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
@@ -13525,7 +13707,17 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"for_others\x18\x05 \x01(\x04R\tforOthers\x12+\n" +
 	"\x05rules\x18\x06 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\x12-\n" +
-	"\x04sums\x18\a \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\"\xa5\x01\n" +
+	"\x04sums\x18\a \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\x12\n" +
+	"\x04owed\x18\b \x01(\x04R\x04owed\x12/\n" +
+	"\afeeders\x18\t \x01(\v2\x15.raftboard.v1.FeedersR\afeeders\"\xc0\x01\n" +
+	"\aFeeders\x12\x18\n" +
+	"\aawaited\x18\x01 \x01(\x04R\aawaited\x12\x14\n" +
+	"\x05later\x18\x02 \x01(\x04R\x05later\x12\x16\n" +
+	"\x06paused\x18\x03 \x01(\x04R\x06paused\x12\x16\n" +
+	"\x06parked\x18\x04 \x01(\x04R\x06parked\x12\x14\n" +
+	"\x05stuck\x18\x05 \x01(\x04R\x05stuck\x12#\n" +
+	"\rposted_before\x18\x06 \x01(\x04R\fpostedBefore\x12\x1a\n" +
+	"\bpatterns\x18\a \x03(\tR\bpatterns\"\xa5\x01\n" +
 	"\rResultsAnswer\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.v1.ItemResultR\x05items\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x1a\n" +
@@ -13536,7 +13728,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xc2\x06\n" +
+	"incomplete\"\xf5\x06\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -13571,7 +13763,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\alanding\x18\x11 \x01(\v2\x15.raftboard.v1.LandingR\alanding\x12@\n" +
 	"\vattachments\x18\x12 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12K\n" +
 	"\x11input_attachments\x18\x13 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\x10inputAttachments\x12\x1b\n" +
-	"\tinput_ref\x18\x14 \x01(\tR\binputRef\"\x96\x01\n" +
+	"\tinput_ref\x18\x14 \x01(\tR\binputRef\x121\n" +
+	"\x04gaps\x18  \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -14162,7 +14355,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 153)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -14178,231 +14371,234 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*LeasesQuery)(nil),          // 11: raftboard.v1.LeasesQuery
 	(*EventsQuery)(nil),          // 12: raftboard.v1.EventsQuery
 	(*QueueQuery)(nil),           // 13: raftboard.v1.QueueQuery
-	(*RulesQuery)(nil),           // 14: raftboard.v1.RulesQuery
-	(*RulesAnswer)(nil),          // 15: raftboard.v1.RulesAnswer
-	(*RuleRow)(nil),              // 16: raftboard.v1.RuleRow
-	(*EndingsQuery)(nil),         // 17: raftboard.v1.EndingsQuery
-	(*EndingsAnswer)(nil),        // 18: raftboard.v1.EndingsAnswer
-	(*ResultsQuery)(nil),         // 19: raftboard.v1.ResultsQuery
-	(*SearchQuery)(nil),          // 20: raftboard.v1.SearchQuery
-	(*FailuresQuery)(nil),        // 21: raftboard.v1.FailuresQuery
-	(*GraphQuery)(nil),           // 22: raftboard.v1.GraphQuery
-	(*WorkersQuery)(nil),         // 23: raftboard.v1.WorkersQuery
-	(*ActivityQuery)(nil),        // 24: raftboard.v1.ActivityQuery
-	(*ForecastQuery)(nil),        // 25: raftboard.v1.ForecastQuery
-	(*SearchAnswer)(nil),         // 26: raftboard.v1.SearchAnswer
-	(*SearchRow)(nil),            // 27: raftboard.v1.SearchRow
-	(*Preview)(nil),              // 28: raftboard.v1.Preview
-	(*FailuresAnswer)(nil),       // 29: raftboard.v1.FailuresAnswer
-	(*FailureGroup)(nil),         // 30: raftboard.v1.FailureGroup
-	(*GraphAnswer)(nil),          // 31: raftboard.v1.GraphAnswer
-	(*GraphNode)(nil),            // 32: raftboard.v1.GraphNode
-	(*GraphEdge)(nil),            // 33: raftboard.v1.GraphEdge
-	(*WorkersAnswer)(nil),        // 34: raftboard.v1.WorkersAnswer
-	(*WorkerRow)(nil),            // 35: raftboard.v1.WorkerRow
-	(*ActivityAnswer)(nil),       // 36: raftboard.v1.ActivityAnswer
-	(*ActivityPoint)(nil),        // 37: raftboard.v1.ActivityPoint
-	(*ForecastAnswer)(nil),       // 38: raftboard.v1.ForecastAnswer
-	(*Forecast)(nil),             // 39: raftboard.v1.Forecast
-	(*DesksQuery)(nil),           // 40: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),          // 41: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),        // 42: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),           // 43: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),          // 44: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),            // 45: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),           // 46: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),         // 47: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),            // 48: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),             // 49: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),         // 50: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),            // 51: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),           // 52: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),       // 53: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),          // 54: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),          // 55: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),      // 56: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),     // 57: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),           // 58: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),         // 59: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),            // 60: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),        // 61: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),             // 62: raftboard.v1.ListItem
-	(*ListAnswer)(nil),           // 63: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),           // 64: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),         // 65: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),             // 66: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),          // 67: raftboard.v1.QueueAnswer
-	(*ResultsAnswer)(nil),        // 68: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 69: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 70: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 71: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 72: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 73: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 74: raftboard.v1.Room
-	(*RoomUse)(nil),              // 75: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 76: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 77: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 78: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 79: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 80: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 81: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 82: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 83: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 84: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 85: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 86: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 87: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 88: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 89: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 90: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 91: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 92: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 93: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 94: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 95: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 96: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 97: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 98: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 99: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 100: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 101: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 102: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 103: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 104: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 105: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 106: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 107: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 108: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 109: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 110: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 111: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 112: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 113: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 114: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 115: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),            // 116: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 117: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 118: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 119: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 120: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 121: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 122: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 123: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 124: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 125: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 126: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 127: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 128: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 129: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 130: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 131: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 132: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 133: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 134: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 135: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 136: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 137: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 138: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 139: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 140: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 141: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 142: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 143: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 144: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 145: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 146: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 147: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 148: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 149: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 150: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 151: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 152: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 153: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 154: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 155: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 156: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 157: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 158: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 159: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 160: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 161: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 162: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 163: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 164: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 165: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 166: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 167: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 168: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 169: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 170: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 171: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 172: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 173: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 174: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 175: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 176: raftboard.v1.AttachmentsQuery
-	(pb.LeaseState)(0),           // 177: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 178: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 179: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 180: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 181: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 182: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 183: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),           // 184: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 185: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 186: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 187: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 188: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 189: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 190: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 191: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 192: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 193: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 194: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 195: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 196: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 197: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 198: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 199: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 200: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 201: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 202: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 203: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 204: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 205: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 206: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 207: raftboard.v1.AttachmentsAnswer
-	(*pb.Entry)(nil),             // 208: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 209: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 210: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 211: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 212: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 213: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 214: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 215: raftboard.board.v1.Attachment
-	(*pb.Event)(nil),             // 216: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 217: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 218: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 219: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 220: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 221: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 222: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 223: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 224: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 225: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 226: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 227: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 228: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 229: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 230: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 231: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 232: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 233: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 234: raftboard.board.v1.Actor
+	(*FeedersQuery)(nil),         // 14: raftboard.v1.FeedersQuery
+	(*RulesQuery)(nil),           // 15: raftboard.v1.RulesQuery
+	(*RulesAnswer)(nil),          // 16: raftboard.v1.RulesAnswer
+	(*RuleRow)(nil),              // 17: raftboard.v1.RuleRow
+	(*EndingsQuery)(nil),         // 18: raftboard.v1.EndingsQuery
+	(*EndingsAnswer)(nil),        // 19: raftboard.v1.EndingsAnswer
+	(*ResultsQuery)(nil),         // 20: raftboard.v1.ResultsQuery
+	(*SearchQuery)(nil),          // 21: raftboard.v1.SearchQuery
+	(*FailuresQuery)(nil),        // 22: raftboard.v1.FailuresQuery
+	(*GraphQuery)(nil),           // 23: raftboard.v1.GraphQuery
+	(*WorkersQuery)(nil),         // 24: raftboard.v1.WorkersQuery
+	(*ActivityQuery)(nil),        // 25: raftboard.v1.ActivityQuery
+	(*ForecastQuery)(nil),        // 26: raftboard.v1.ForecastQuery
+	(*SearchAnswer)(nil),         // 27: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),            // 28: raftboard.v1.SearchRow
+	(*Preview)(nil),              // 29: raftboard.v1.Preview
+	(*FailuresAnswer)(nil),       // 30: raftboard.v1.FailuresAnswer
+	(*FailureGroup)(nil),         // 31: raftboard.v1.FailureGroup
+	(*GraphAnswer)(nil),          // 32: raftboard.v1.GraphAnswer
+	(*GraphNode)(nil),            // 33: raftboard.v1.GraphNode
+	(*GraphEdge)(nil),            // 34: raftboard.v1.GraphEdge
+	(*WorkersAnswer)(nil),        // 35: raftboard.v1.WorkersAnswer
+	(*WorkerRow)(nil),            // 36: raftboard.v1.WorkerRow
+	(*ActivityAnswer)(nil),       // 37: raftboard.v1.ActivityAnswer
+	(*ActivityPoint)(nil),        // 38: raftboard.v1.ActivityPoint
+	(*ForecastAnswer)(nil),       // 39: raftboard.v1.ForecastAnswer
+	(*Forecast)(nil),             // 40: raftboard.v1.Forecast
+	(*DesksQuery)(nil),           // 41: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),          // 42: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),        // 43: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),           // 44: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),          // 45: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),            // 46: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),           // 47: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),         // 48: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),            // 49: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),             // 50: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),         // 51: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),            // 52: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),           // 53: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),       // 54: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),          // 55: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),          // 56: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),      // 57: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),     // 58: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),           // 59: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),         // 60: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),            // 61: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),        // 62: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),             // 63: raftboard.v1.ListItem
+	(*ListAnswer)(nil),           // 64: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),           // 65: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),         // 66: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),             // 67: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),          // 68: raftboard.v1.QueueAnswer
+	(*Feeders)(nil),              // 69: raftboard.v1.Feeders
+	(*ResultsAnswer)(nil),        // 70: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 71: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 72: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 73: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 74: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 75: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 76: raftboard.v1.Room
+	(*RoomUse)(nil),              // 77: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 78: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 79: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 80: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 81: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 82: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 83: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 84: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 85: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 86: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 87: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 88: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 89: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 90: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 91: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 92: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 93: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 94: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 95: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 96: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 97: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 98: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 99: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 100: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 101: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 102: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 103: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 104: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 105: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 106: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 107: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 108: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 109: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 110: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 111: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 112: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 113: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 114: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 115: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 116: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 117: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),            // 118: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 119: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 120: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 121: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 122: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 123: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 124: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 125: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 126: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 127: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 128: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 129: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 130: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 131: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 132: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 133: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 134: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 135: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 136: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 137: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 138: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 139: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 140: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 141: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 142: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 143: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 144: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 145: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 146: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 147: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 148: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 149: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 150: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 151: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 152: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 153: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 154: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 155: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 156: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 157: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 158: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 159: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 160: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 161: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 162: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 163: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 164: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 165: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 166: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 167: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 168: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 169: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 170: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 171: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 172: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 173: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 174: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 175: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 176: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 177: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 178: raftboard.v1.AttachmentsQuery
+	(pb.LeaseState)(0),           // 179: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 180: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 181: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 182: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 183: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 184: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 185: raftboard.board.v1.ItemStatus
+	(*ProcessRow)(nil),           // 186: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 187: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 188: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 189: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 190: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 191: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 192: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 193: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 194: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 195: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 196: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 197: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 198: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 199: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 200: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 201: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 202: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 203: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 204: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 205: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 206: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 207: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 208: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 209: raftboard.v1.AttachmentsAnswer
+	(*pb.Entry)(nil),             // 210: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 211: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 212: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 213: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 214: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 215: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 216: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 217: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 218: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 219: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 220: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 221: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 222: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 223: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 224: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 225: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 226: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 227: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 228: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 229: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 230: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 231: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 232: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 233: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 234: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 235: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 236: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 237: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	154, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	155, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	156, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	157, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -14411,319 +14607,322 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	10,  // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	11,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	12,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	42,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	43,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	44,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	51,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	45,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	46,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	47,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	50,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	49,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	48,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	43,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	44,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	45,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	52,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	46,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	47,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	48,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	51,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	50,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	49,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
 	13,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
-	19,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
-	20,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	52,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	55,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	53,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	54,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	58,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	56,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	156, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	157, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	158, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	159, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	160, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	161, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	162, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	163, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	164, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	165, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	40,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	166, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	14,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
-	17,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
-	21,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
-	22,  // 44: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
-	23,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
-	24,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
-	25,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	167, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	168, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	169, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	170, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	171, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	172, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	173, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	174, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	175, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	176, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	177, // 58: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	178, // 59: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	16,  // 60: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	179, // 61: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	180, // 62: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	181, // 63: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	27,  // 64: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	66,  // 65: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	28,  // 66: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	28,  // 67: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	28,  // 68: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	28,  // 69: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	182, // 70: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	30,  // 71: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	32,  // 72: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	33,  // 73: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	183, // 74: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	180, // 75: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	35,  // 76: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	28,  // 77: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	184, // 78: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	37,  // 79: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	39,  // 80: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	185, // 81: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	186, // 82: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	155, // 83: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 84: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	181, // 85: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	60,  // 86: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	61,  // 87: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	63,  // 88: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	64,  // 89: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	65,  // 90: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	71,  // 91: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	72,  // 92: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	73,  // 93: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	79,  // 94: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	94,  // 95: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	81,  // 96: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	83,  // 97: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	82,  // 98: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	90,  // 99: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	91,  // 100: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	78,  // 101: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	67,  // 102: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	68,  // 103: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	26,  // 104: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	85,  // 105: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	88,  // 106: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	86,  // 107: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	87,  // 108: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	89,  // 109: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	57,  // 110: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	187, // 111: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	188, // 112: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	189, // 113: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	190, // 114: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	191, // 115: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	192, // 116: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	193, // 117: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	194, // 118: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	195, // 119: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	196, // 120: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	41,  // 121: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	197, // 122: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	15,  // 123: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	18,  // 124: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	29,  // 125: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	31,  // 126: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	34,  // 127: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	36,  // 128: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	38,  // 129: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	198, // 130: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	199, // 131: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	200, // 132: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	201, // 133: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	202, // 134: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	203, // 135: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	204, // 136: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	205, // 137: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	206, // 138: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	207, // 139: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	208, // 140: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	209, // 141: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	210, // 142: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	182, // 143: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	211, // 144: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	208, // 145: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	182, // 146: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	62,  // 147: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	208, // 148: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	209, // 149: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	182, // 150: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	66,  // 151: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	209, // 152: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	183, // 153: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	212, // 154: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	213, // 155: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	180, // 156: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	209, // 157: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	16,  // 158: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	214, // 159: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	70,  // 160: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	69,  // 161: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	182, // 162: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	182, // 163: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	183, // 164: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	213, // 165: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	215, // 166: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	215, // 167: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	216, // 168: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	217, // 169: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	180, // 170: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	218, // 171: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	74,  // 172: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	219, // 173: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	180, // 174: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	216, // 175: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	220, // 176: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	76,  // 177: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	75,  // 178: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	221, // 179: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	210, // 180: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	222, // 181: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 182: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	208, // 183: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	208, // 184: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	182, // 185: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	182, // 186: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	77,  // 187: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	80,  // 188: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	223, // 189: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	182, // 190: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	208, // 191: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	182, // 192: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	84,  // 193: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	93,  // 194: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	208, // 195: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	224, // 196: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	225, // 197: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	226, // 198: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	227, // 199: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	85,  // 200: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	228, // 201: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	93,  // 202: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	92,  // 203: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	212, // 204: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	214, // 205: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	213, // 206: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	221, // 207: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	229, // 208: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	230, // 209: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	209, // 210: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 211: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 212: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	96,  // 213: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	95,  // 214: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 215: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	59,  // 216: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	98,  // 217: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	97,  // 218: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	3,   // 219: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	178, // 220: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	103, // 221: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	208, // 222: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	104, // 223: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	105, // 224: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	107, // 225: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	155, // 226: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	182, // 227: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	99,  // 228: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	100, // 229: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	106, // 230: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	216, // 231: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	208, // 232: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	182, // 233: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	110, // 234: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	111, // 235: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	112, // 236: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	231, // 237: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	223, // 238: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	116, // 239: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 240: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	80,  // 241: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	115, // 242: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 243: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	118, // 244: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	117, // 245: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	232, // 246: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	116, // 247: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 248: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	115, // 249: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 250: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	233, // 251: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	234, // 252: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	233, // 253: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	137, // 254: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	233, // 255: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 256: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	233, // 257: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	137, // 258: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	233, // 259: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	233, // 260: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	137, // 261: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	233, // 262: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	154, // 263: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	144, // 264: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	155, // 265: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 266: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	145, // 267: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	155, // 268: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	116, // 269: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	95,  // 270: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 271: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 272: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	99,  // 273: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	101, // 274: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	108, // 275: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	113, // 276: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	119, // 277: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	121, // 278: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	123, // 279: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	125, // 280: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	127, // 281: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	129, // 282: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	131, // 283: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	133, // 284: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	135, // 285: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	138, // 286: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	140, // 287: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	142, // 288: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	144, // 289: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	146, // 290: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	148, // 291: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	152, // 292: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	150, // 293: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	97,  // 294: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 295: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	59,  // 296: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	100, // 297: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	102, // 298: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	109, // 299: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	114, // 300: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	120, // 301: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	122, // 302: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	124, // 303: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	126, // 304: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	128, // 305: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	130, // 306: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	132, // 307: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	134, // 308: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	136, // 309: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	139, // 310: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	141, // 311: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	143, // 312: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	145, // 313: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	147, // 314: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	149, // 315: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	153, // 316: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	151, // 317: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	294, // [294:318] is the sub-list for method output_type
-	270, // [270:294] is the sub-list for method input_type
-	270, // [270:270] is the sub-list for extension type_name
-	270, // [270:270] is the sub-list for extension extendee
-	0,   // [0:270] is the sub-list for field type_name
+	20,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
+	21,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
+	53,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	56,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	54,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	55,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	59,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	57,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	158, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	159, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	160, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	161, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	162, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	163, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	164, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	165, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	166, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	167, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	41,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	168, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
+	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
+	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
+	23,  // 44: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
+	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
+	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
+	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
+	169, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	170, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	171, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	172, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	173, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	174, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	175, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	176, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	177, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	178, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	179, // 58: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	180, // 59: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 60: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 61: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	181, // 62: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	182, // 63: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	183, // 64: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 65: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	67,  // 66: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 67: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 68: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 69: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 70: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	184, // 71: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 72: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 73: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 74: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	185, // 75: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	182, // 76: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	36,  // 77: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	29,  // 78: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	186, // 79: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	38,  // 80: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	40,  // 81: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	187, // 82: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	188, // 83: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	157, // 84: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 85: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	183, // 86: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	61,  // 87: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	62,  // 88: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	64,  // 89: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	65,  // 90: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	66,  // 91: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	73,  // 92: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	74,  // 93: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	75,  // 94: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	81,  // 95: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	96,  // 96: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	83,  // 97: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	85,  // 98: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	84,  // 99: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	92,  // 100: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	93,  // 101: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	80,  // 102: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	68,  // 103: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	70,  // 104: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 105: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	87,  // 106: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	90,  // 107: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	88,  // 108: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	89,  // 109: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	91,  // 110: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	58,  // 111: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	189, // 112: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	190, // 113: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	191, // 114: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	192, // 115: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	193, // 116: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	194, // 117: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	195, // 118: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	196, // 119: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	197, // 120: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	198, // 121: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	42,  // 122: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	199, // 123: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 124: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 125: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 126: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 127: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 128: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	37,  // 129: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	39,  // 130: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	200, // 131: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	201, // 132: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	202, // 133: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	203, // 134: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	204, // 135: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	205, // 136: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	206, // 137: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	207, // 138: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	208, // 139: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	209, // 140: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	210, // 141: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	211, // 142: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	212, // 143: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	184, // 144: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	213, // 145: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	210, // 146: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	184, // 147: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	63,  // 148: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	210, // 149: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	211, // 150: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	184, // 151: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	67,  // 152: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	211, // 153: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	185, // 154: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	214, // 155: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	215, // 156: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	182, // 157: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	211, // 158: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 159: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	216, // 160: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	69,  // 161: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 162: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	71,  // 163: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	184, // 164: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	184, // 165: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	185, // 166: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	215, // 167: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	217, // 168: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	217, // 169: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	218, // 170: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	219, // 171: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	220, // 172: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	182, // 173: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	221, // 174: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	76,  // 175: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	222, // 176: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	182, // 177: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	219, // 178: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	223, // 179: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	78,  // 180: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	77,  // 181: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	224, // 182: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	212, // 183: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	225, // 184: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 185: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	210, // 186: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	210, // 187: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	184, // 188: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	184, // 189: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	79,  // 190: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	82,  // 191: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	226, // 192: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	184, // 193: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	210, // 194: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	184, // 195: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	86,  // 196: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	95,  // 197: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	210, // 198: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	227, // 199: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	228, // 200: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	229, // 201: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	230, // 202: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	87,  // 203: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	231, // 204: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	95,  // 205: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	94,  // 206: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	214, // 207: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	216, // 208: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	215, // 209: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	224, // 210: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	232, // 211: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	233, // 212: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	211, // 213: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 214: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 215: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	98,  // 216: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	97,  // 217: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 218: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 219: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	100, // 220: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	99,  // 221: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	3,   // 222: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	180, // 223: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	105, // 224: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	210, // 225: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	106, // 226: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	107, // 227: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	109, // 228: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	157, // 229: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	184, // 230: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	101, // 231: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	102, // 232: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	108, // 233: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	219, // 234: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	210, // 235: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	184, // 236: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	112, // 237: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	113, // 238: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	114, // 239: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	234, // 240: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	226, // 241: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	118, // 242: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 243: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	82,  // 244: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	117, // 245: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 246: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	120, // 247: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	119, // 248: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	235, // 249: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	118, // 250: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 251: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	117, // 252: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 253: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	236, // 254: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	237, // 255: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	236, // 256: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 257: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	236, // 258: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 259: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	236, // 260: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	139, // 261: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	236, // 262: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	236, // 263: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 264: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	236, // 265: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	156, // 266: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	146, // 267: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	157, // 268: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 269: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	147, // 270: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	157, // 271: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	118, // 272: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	97,  // 273: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 274: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 275: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	101, // 276: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	103, // 277: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	110, // 278: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	115, // 279: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	121, // 280: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	123, // 281: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	125, // 282: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	127, // 283: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	129, // 284: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	131, // 285: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	133, // 286: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	135, // 287: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	137, // 288: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	140, // 289: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	142, // 290: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	144, // 291: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	146, // 292: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	148, // 293: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	150, // 294: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	154, // 295: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	152, // 296: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	99,  // 297: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 298: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 299: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	102, // 300: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	104, // 301: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	111, // 302: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	116, // 303: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	122, // 304: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	124, // 305: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	126, // 306: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	128, // 307: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	130, // 308: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	132, // 309: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	134, // 310: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	136, // 311: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	138, // 312: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	141, // 313: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	143, // 314: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	145, // 315: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	147, // 316: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	149, // 317: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	151, // 318: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	155, // 319: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	153, // 320: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	297, // [297:321] is the sub-list for method output_type
+	273, // [273:297] is the sub-list for method input_type
+	273, // [273:273] is the sub-list for extension type_name
+	273, // [273:273] is the sub-list for extension extendee
+	0,   // [0:273] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -14795,7 +14994,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Attachments)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[56].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[57].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -14851,23 +15050,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Review)(nil),
 		(*ReadResponse_Attachments)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[92].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[73].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[94].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[94].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[96].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[96].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[99].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -14875,19 +15074,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[106].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[108].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[128].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[130].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   151,
+			NumMessages:   153,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

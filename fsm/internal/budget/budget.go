@@ -46,6 +46,9 @@ func (e *Entry) Left() int {
 // Spent tells that further work belongs in a later entry.
 func (e *Entry) Spent() bool { return e.Left() == 0 }
 
+// Overdrawn tells that work which cannot wait has gone far beyond the budget, so that whatever has a cheaper way must take it.
+func (e *Entry) Overdrawn() bool { return e.bounded && e.left < -PerEntry/2 }
+
 // Within runs f with a part of what is left.
 func (e *Entry) Within(units int, f func()) {
 	withheld := max(0, e.left-units)

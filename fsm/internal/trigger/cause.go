@@ -2,10 +2,12 @@ package trigger
 
 import (
 	"cmp"
+	"strings"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/fsm/triggerinput"
 )
 
@@ -48,11 +50,30 @@ func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 	for _, ev := range x.TakeNewEvents() {
 		if triggers := matching(x, ev); len(triggers) > 0 {
 			f := describe(x, ev, triggers[0].Event)
-			f.Rev, f.Sub, f.Triggers = ev.Rev, ev.Sub, triggers
+			f.Rev, f.Sub, f.Triggers, f.Lineage = ev.Rev, ev.Sub, triggers, lineageOf(x, f, triggers[0].Event)
 			firings = append(firings, f)
 		}
 	}
 	return firings
+}
+
+// lineageOf is what the items of an event begin with. They have a source if the event is a completion or its result.
+func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boardpb.Lineage {
+	if !x.AtLevel(state.Level5) {
+		return nil
+	}
+	v, source := &boardpb.Lineage{Event: event}, x.Lease(f.Key)
+	if ref, _ := state.ParseRef(f.Ref); event == onWrite && source == nil {
+		source = x.Lease(x.EntryAt(ref.Key, ref.Number).GetForClaim().GetKey())
+	}
+	sentBack := event == onWrite && f.Ref == "kv:"+source.GetRetried().GetResultRef()
+	if source != nil && (event == onDone || event == onWrite && f.Ref == "kv:"+source.ResultRef || sentBack) {
+		v.CauseItem, v.CauseGeneration, v.RootPos = strings.Clone(source.Key), source.Generation, lineage.RootPos(source)
+		if sentBack || lineage.OutdatedBy(source) != "" {
+			v.Gaps = &boardpb.InputGaps{OutdatedBy: v.CauseItem}
+		}
+	}
+	return v
 }
 
 func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *boardpb.Firing) {

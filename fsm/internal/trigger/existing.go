@@ -36,12 +36,16 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 	if !c.stopped {
 		t = p.x.EditTrigger(t.Name)
 		t.CatchingUp, t.FromKey, t.FromNumber = false, "", 0
+		p.x.RecheckFeeders()
 	}
 }
 
 // visit posts the item of one record; f is nil if it gets none. If the step must end first, visit stores where the
 // next one begins, and returns false.
 func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
+	if f != nil {
+		f.Lineage = lineageOf(c.x, f, c.trigger.Event)
+	}
 	if c.stopped = !c.mayGoOn() || f != nil && !c.post(f, c.trigger); c.stopped {
 		t := c.x.EditTrigger(c.trigger.Name)
 		t.FromKey, t.FromNumber = strings.Clone(key), number

@@ -51,6 +51,11 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 		parkReason = fmt.Sprintf("%d triggers in a row led to this item, and the limit is %d: %s", e.Depth, t.MaxDepth, e.Chain)
 	}
 	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, parkReason) })
+	if f.Lineage.GetCauseItem() != "" || f.Lineage.GetEvent() == onInvalidated { // no rule asks for that of other items
+		l := x.CloneLease(x.Lease(e.Key))
+		l.Lineage = f.Lineage
+		x.PutLease(l)
+	}
 	if now := x.Trigger(t.Name); now != nil && now.Rev == t.Rev {
 		x.EditTrigger(t.Name).Posted++
 	}

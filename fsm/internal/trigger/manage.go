@@ -35,16 +35,19 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		return r
 	case old == nil:
 		x.PutTrigger(t)
-	case old.On != t.On || old.Post != t.Post || old.Event != t.Event || old.MaxDepth != t.MaxDepth:
+	case old.On != t.On || old.Post != t.Post || old.Event != t.Event || old.MaxDepth != t.MaxDepth && !x.AtLevel(state.Level5):
 		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
+	case o.MaxDepth > 0 && o.MaxDepth != old.MaxDepth:
+		x.EditTrigger(t.Name).MaxDepth = o.MaxDepth
 	case old.Existing || !o.Existing:
 		return added
 	}
-	if o.Existing {
+	if o.Existing && !x.Trigger(t.Name).Existing {
 		t = x.EditTrigger(t.Name)
 		t.Existing, t.CatchingUp = true, true
 		x.FollowUpTriggers(true)
 	}
+	x.RecheckFeeders(t.Post)
 	emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
 	added.Tally.Changed = 1
 	return added
@@ -59,6 +62,7 @@ func remove(x *state.Txn, name string) *boardpb.Result {
 		return refuse(boardpb.Code_CODE_FORBIDDEN, name)
 	}
 	x.DropTrigger(name)
+	x.RecheckFeeders()
 	emit(x, boardpb.Kind_KIND_TRIGGER_REMOVE, t)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*"}
 }

@@ -34,6 +34,9 @@ func Sentence(m *boardpb.Mark) string {
 
 // InputWarnings has one sentence, without a full stop, for each thing that a job must know about its inputs.
 func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
+	if warnings = Missing(notes.GetGaps()); notes.GetGaps().GetOutdatedBy() != "" {
+		warnings = append(warnings, Outdated(notes.Gaps.OutdatedBy))
+	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
 	}
@@ -41,4 +44,26 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the board has such a warning for %d more of the inputs", n))
 	}
 	return warnings
+}
+
+// Outdated says that an item's input comes from a source whose result no longer stands.
+func Outdated(source string) string {
+	return "the input is outdated: a result of " + source + " was sent back, or was made from one that was"
+}
+
+// Missing has one sentence for each kind of item that is missing from an input. The gaps may be nil.
+func Missing(gaps *boardpb.InputGaps) (sentences []string) {
+	say := func(n uint64, one, many string) {
+		if n == 1 {
+			sentences = append(sentences, one)
+		} else if n > 1 {
+			sentences = append(sentences, fmt.Sprintf(many, n))
+		}
+	}
+	say(gaps.GetGone(), "1 input is gone, because its item or result was removed", "%d inputs are gone, because their items or results were removed")
+	say(gaps.GetPerhapsGone(), "1 input may have been removed before the job could read it", "up to %d inputs may have been removed before the job could read them")
+	say(gaps.GetParked(), "1 input is missing, because its item is parked", "%d inputs are missing, because their items are parked")
+	say(gaps.GetFeeders(), "a trigger may add to the input later, because 1 item that feeds it is unfinished",
+		"triggers may add to the input later, because %d items that feed them are unfinished")
+	return sentences
 }

@@ -68,3 +68,11 @@ func ReasonOf(attempt *boardpb.Previous) string {
 	}
 	return "the attempt failed without a reason"
 }
+
+// StoppedBy begins the reason of an attempt that was stopped so that its item runs again on a newer result.
+const StoppedBy = "stopped by "
+
+// WasStopped tells such an attempt from one whose item was cancelled. Records from below feature level 5 have only the reason.
+func WasStopped(attempt *boardpb.Previous) bool {
+	return attempt.Stopped || attempt.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(attempt.Reason, StoppedBy)
+}

@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/fsm/lineage"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
@@ -101,22 +102,16 @@ func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.Attachme
 // donePrerequisites lists the done items behind a key that an item needs or comes after, in order. Of each pattern it
 // takes one more than a page holds.
 func donePrerequisites(b *state.Board, l *boardpb.Lease, after string) (keys []string) {
-	counts := func(other *boardpb.Lease) bool {
-		return other.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && other.Key > after && other.Key != l.Key
-	}
-	for _, key := range l.Needs {
-		if need := b.Lease(key); state.IsPrerequisite(need, l) && counts(need) {
-			keys = append(keys, key)
+	for source := range lineage.Sources(l) {
+		if source.Link == lineage.Trigger { // the input is a copy of that result
+			continue
 		}
-	}
-	for _, entry := range l.After {
-		p, _ := state.ParsePattern(entry) // checked when it was posted
 		most := len(keys) + filesPageItems
-		b.PeekLeases(max(p.Prefix(), after), func(key string, other *boardpb.Lease) bool {
-			if p.Match(key) && counts(other) && state.Covers(p, other) {
-				keys = append(keys, key)
+		b.ItemsOf(l, source, after, func(other *boardpb.Lease) bool {
+			if other.State == boardpb.LeaseState_LEASE_STATE_DONE && other.Key > after {
+				keys = append(keys, other.Key)
 			}
-			return !p.Literal() && strings.HasPrefix(key, p.Prefix()) && len(keys) <= most
+			return len(keys) <= most
 		})
 	}
 	slices.Sort(keys)

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 const (
@@ -50,11 +51,11 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 			*list = append(*list, m)
 		}
 	})
-	if count == 0 {
+	if count == 0 && lineage.Gaps(l) == nil {
 		return nil
 	}
 	named := min(count, inputMarksNamed)
-	return &boardpb.InputNotes{Marks: append(wrong, unknown...)[:named], MoreMarks: uint64(count - named)}
+	return &boardpb.InputNotes{Marks: append(wrong, unknown...)[:named], MoreMarks: uint64(count - named), Gaps: lineage.Gaps(l)}
 }
 
 // eachInputMark visits the marks of an item's input, of the work that earlier attempts left, and of the results of its prerequisites.
@@ -109,7 +110,7 @@ func AddMarks(b *state.Board, r *boardpb.Result) {
 	unknown := &boardpb.Mark{Ref: ref, More: true}
 	switch isGrant := r.Outcome == boardpb.Outcome_OUTCOME_OK; {
 	case isGrant && b == nil:
-		r.InputNotes = &boardpb.InputNotes{Marks: []*boardpb.Mark{unknown}}
+		r.InputNotes = &boardpb.InputNotes{Marks: []*boardpb.Mark{unknown}, Gaps: r.InputNotes.GetGaps()}
 	case isGrant:
 		r.InputNotes = InputNotes(b, b.Lease(r.Key))
 	case b == nil:

@@ -1,12 +1,14 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attemptreads"
+	"raftboard/internal/fsm/lineage"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -27,6 +29,11 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	out.Counts.Parked += out.Counts.Cancelled // for older clients
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)
+	out.Owed = b.OwedItems(pattern)
+	out.Counts.Blocked += out.Owed // so that older clients wait for them too
+	if q.Feeders != nil {
+		out.Feeders = feedersOf(b, pattern, q.Feeders)
+	}
 	if q.Sums {
 		out.Sums = attemptreads.SumsOf(b, q.Pattern)
 	}
@@ -39,6 +46,23 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	}
 	answer.Answer = &wirepb.ReadResponse_Queue{Queue: out}
 	return nil
+}
+
+// feedersOf is nil if no trigger on done items feeds a pattern.
+func feedersOf(b *state.Board, fed state.Pattern, q *wirepb.FeedersQuery) *wirepb.Feeders {
+	patterns := b.FeederPatterns(fed)
+	if len(patterns) == 0 {
+		return nil
+	}
+	postedBefore := cmp.Or(q.PostedBefore, b.Head().NextQueuePos)
+	n := board.CountFeeders(b, fed, postedBefore, q.UnderItem)
+	out := &wirepb.Feeders{Awaited: n.Awaited, Later: n.Later, Paused: n.Paused, Parked: n.Parked, Stuck: n.Stuck, PostedBefore: postedBefore}
+	for _, p := range patterns {
+		if b.Scope().Overlaps(p) {
+			out.Patterns = append(out.Patterns, p.String())
+		}
+	}
+	return out
 }
 
 func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -55,7 +79,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
-			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(),
+			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(), Gaps: lineage.Gaps(l),
 			InputMark: MarkOf(b, item.Input), ResultMark: MarkOf(b, item.Result),
 		}
 		if len(row.InputAttachments) > 0 {

@@ -1,0 +1,54 @@
+package board
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/marktext"
+	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/lineage"
+)
+
+// whyInputs says what the input of an item lacked, and why retention keeps the item.
+func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
+	rows := whyOutdated(b, l)
+	for _, gap := range marktext.Missing(lineage.Gaps(l)) {
+		rows = append(rows, WhyRow{What: "input", About: gap})
+	}
+	if entry := l.Lineage.GetSparedFor(); entry != "" {
+		rows = append(rows, WhyRow{What: "kept", About: "retention spares its files for a step that comes after " + entry})
+	}
+	return rows
+}
+
+// whyOutdated names the first few sources whose results no longer stand.
+func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	hasBegun, named := b.AtLevel(state.Level4) && (l.State == done || l.State == held), map[string]bool{}
+	marked := lineage.Gaps(l).GetOutdatedBy()
+	add := func(used *boardpb.Lease, sentBack bool) bool {
+		if len(rows) < whyWaiting && !named[used.Key] && (sentBack || marked != "" && used.State == done && lineage.OutdatedBy(used) != "") {
+			key := strings.Clone(used.Key)
+			row := WhyRow{What: "outdated", About: "it rests on the result of " + key + ", which is outdated", Wording: hint.New("{why $key}", key)}
+			if sentBack {
+				row.About, row.Wording = "it rests on a result of "+key+" that was sent back", hint.New("{retry-dependents $key}", key)
+			}
+			named[key], rows = true, append(rows, row)
+		}
+		return len(rows) < whyWaiting
+	}
+	for source := range lineage.Sources(l) {
+		if source.Link != lineage.Trigger && hasBegun {
+			b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
+				return add(used, used.Generation > 0 && attempts.Outdates(used, l, false, source.Link == lineage.After))
+			})
+		} else if cause := b.Lease(source.Name); cause != nil && source.Name == marked && !l.Cancelled {
+			add(cause, cause.State != done || !source.Includes(l, cause))
+		}
+	}
+	if len(rows) == 0 && marked != "" { // that source has been removed
+		rows = append(rows, WhyRow{What: "outdated", About: marktext.Outdated(marked)})
+	}
+	return rows
+}

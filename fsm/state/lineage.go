@@ -1,0 +1,119 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// This file connects each change of an item with the rules that package lineage lists. All of them need feature level 5.
+
+// lineageIndex is what a board derives for those rules.
+type lineageIndex struct {
+	triggered links  // from an item to those that triggers have posted for its results
+	firings   links  // the same for firings, and also from the refs of their causes
+	owed      totals // how many items triggers owe, by the prefix of their keys
+	feeders   links  // from a feeder to the steps that wait for it
+	unmatched totals // pending steps that wait for a first match, by pattern
+	runs      runIndex
+	spared    sparedItems
+	ancestry  ancestryIndex
+}
+
+// hasLineage tells whether an item, which may be nil, comes from anything.
+func hasLineage(l *boardpb.Lease) bool {
+	return l != nil && (l.Lineage != nil || len(l.Needs)+len(l.After) > 0)
+}
+
+func cameBack(old, l *boardpb.Lease) bool { return old.GetPosted() && !old.Pending() && l.Pending() }
+
+// updateLineage corrects the lineage of an item that is about to be staged.
+func (x *Txn) updateLineage(old, l *boardpb.Lease) {
+	if !hasLineage(l) || !x.AtLevel(Level5) {
+		return
+	}
+	if v := l.Lineage; v.GetFeeder() != "" && len(activeAfter(l)) == 0 {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeder = "" })
+	} else if (v.GetSparedFor() != "" || v.GetEndedRev() > 0) && old.Status() != l.Status() {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.SparedFor, v.EndedRev = "", 0 })
+	}
+	if len(l.After) > 0 && (cameBack(old, l) || !slices.Equal(old.GetAfter(), l.After)) {
+		if x.joinRuns(l); old.GetPosted() {
+			lineage.Change(l, func(v *boardpb.Lineage) { v.AfterPos, v.Feeder, v.Gaps.Feeders = x.NextQueuePos(), "", 0 })
+		}
+	}
+	if isHeld(l) && !isHeld(old) {
+		x.noteGaps(l)
+	}
+}
+
+// tellDescendants passes a staged change of an item on to what comes from it.
+func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
+	if !x.AtLevel(Level5) {
+		return
+	}
+	if isDone(old) && !isDone(l) && (l.Posted || !old.Posted) {
+		x.outdate(old)
+	}
+	if x.HasTriggers() || x.b.firingBytes > 0 {
+		x.followFeeders(old, l)
+	}
+}
+
+// NoteCompletion runs before a held item becomes done. resultRef is "" if it has no result. It returns the item to go on with.
+func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease {
+	if !x.AtLevel(Level5) {
+		return l
+	}
+	x.beginRuns(l)
+	lostInputs := false
+	if len(l.After) > 0 {
+		l, lostInputs = x.withLateGaps(l)
+		x.endRuns(l)
+	}
+	if resultRef != "" && (hasLineage(l) || x.b.citing.Len() > 0) {
+		x.recordAncestry(l, resultRef, lostInputs)
+	}
+	return l
+}
+
+// followLineage keeps the indexes after a committed change of an item. Either state may be nil.
+func (b *board) followLineage(key string, old, l *boardpb.Lease) {
+	if !hasLineage(old) && !hasLineage(l) {
+		return
+	}
+	b.lineage.triggered.move(key, old.GetLineage().GetCauseItem(), l.GetLineage().GetCauseItem())
+	b.lineage.feeders.move(key, old.GetLineage().GetFeeder(), l.GetLineage().GetFeeder())
+	b.countUnmatched(old, -1)
+	b.countUnmatched(l, +1)
+	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
+		b.countSteps(old, -1)
+		b.countSteps(l, +1)
+	}
+}
+
+func (b *board) countUnmatched(l *boardpb.Lease, sign int) {
+	Patterns(activeAfter(l), func(entry string, bit uint32) {
+		if l.Unmatched&bit != 0 {
+			b.lineage.unmatched.add(entry, 1, sign)
+		}
+	})
+}
+
+// ItemsOf calls each for the items that a source of user stands for, in the order of their keys from one on. It uses one message for all.
+func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string, each func(*boardpb.Lease) bool) {
+	p, _ := ParsePattern(source.Name)
+	b.PeekLeases(max(p.Prefix(), from), func(key string, l *boardpb.Lease) bool {
+		return (!p.Match(key) || !source.Includes(user, l) || each(l)) && !p.Literal() && strings.HasPrefix(key, p.Prefix())
+	})
+}
+
+// itemOf is the item that a source without a star stands for, or nil.
+func (x *Txn) itemOf(user *boardpb.Lease, source lineage.Source) *boardpb.Lease {
+	if l := x.Lease(source.Name); source.Includes(user, l) {
+		return l
+	}
+	return nil
+}

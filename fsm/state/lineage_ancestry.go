@@ -1,0 +1,263 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// An invalidation reaches whatever rests on the record. Citations alone do not say what that is: a result also rests
+// on the results that its item began with, and a removed version takes its citations with it. An Ancestry stores both.
+//
+// A version that goes leaves one if something cites it, or if an Ancestry names it and it rests on anything. So a
+// cited version without either record is unknown, and one that only an Ancestry names is known to be sound.
+
+var ancestryTable = new(plainTable[*boardpb.Ancestry]) // constant: by ref
+
+const (
+	maxListedInputs = 1024 // of the patterns of one step; a reader follows larger patterns through the items that remain
+	maxListedLinks  = 4096 // the items of a pattern times its pending steps
+	maxListingScan  = 32 * maxListedInputs
+	maxInherited    = 512 // records that a version which goes looks through, beyond those that it names
+	ancestryMemory  = 384
+)
+
+type ancestryIndex struct {
+	naming links     // from a ref to the records that name it
+	unused stringSet // records of versions that are gone, and on which nothing rests
+	memory int
+}
+
+func (e *encoder) ancestry(board string, v *boardpb.Ancestry) Sum {
+	e.start('y', board)
+	e.str(v.Ref)
+	e.strs(v.Refs)
+	e.strs(v.Patterns)
+	e.flag(v.Incomplete)
+	e.u64(v.Rev)
+	return e.sum()
+}
+
+func keyRef(key string, version uint64) string { return Ref{RefKey, key, version}.String() }
+
+// recordAncestry stores what the result of a held item rests on. The result of a triggered item cites its cause instead.
+func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool) {
+	v := &boardpb.Ancestry{Ref: keyRef(splitRef(resultRef)), Incomplete: lostInputs, Rev: x.Rev()}
+	add := func(item *boardpb.Lease) {
+		x.s.budget.Spend(3 * budget.Read)
+		if item.GetResultRef() != "" {
+			v.Refs = append(v.Refs, keyRef(splitRef(item.ResultRef)))
+			v.Incomplete = v.Incomplete || lineage.EndedRev(item) > l.Rev && lineage.OutdatedBy(l) != "" // it began with an earlier one
+		} else if sentBack := item.GetRetried(); sentBack.GetRev() > l.Rev && sentBack.ResultRef != "" {
+			v.Refs = append(v.Refs, keyRef(splitRef(sentBack.ResultRef)))
+		}
+	}
+	if input := x.EntryAt(l.Key, l.PostedVersion); len(input.GetCites()) > 0 && !input.Triggered {
+		v.Refs = append(v.Refs, EntryRef(input))
+	}
+	room := maxListedInputs
+	for source := range lineage.Sources(l) {
+		switch {
+		case source.Link == lineage.Trigger:
+		case x.s.budget.Overdrawn(), source.IsPattern() && !x.listInputs(x.afterGroup(source.Name), &room, add):
+			v.Patterns = append(v.Patterns, source.Name)
+		case !source.IsPattern():
+			add(x.itemOf(l, source))
+		}
+	}
+	slices.Sort(v.Refs)
+	if v.Refs = slices.Compact(v.Refs); !isEmptyAncestry(v) {
+		ancestryTable.put(x, v.Ref, v, false)
+	}
+}
+
+func isEmptyAncestry(v *boardpb.Ancestry) bool {
+	return len(v.Refs)+len(v.Patterns) == 0 && !v.Incomplete
+}
+
+// listInputs calls each for the items of a group if they are few, and tells whether it has met all.
+func (x *Txn) listInputs(g *afterGroup, room *int, each func(*boardpb.Lease)) bool {
+	left, scanned := g.now().items, 0
+	if g.uncounted || left > *room || left*g.followers > maxListedLinks || left > MaxCites && x.s.atBudget() {
+		return false
+	}
+	*room -= left
+	x.ItemKeys(g.pattern.Prefix(), func(key string, _ boardpb.ItemStatus) bool {
+		if scanned++; g.pattern.Match(key) && Covers(g.pattern, x.Lease(key)) {
+			each(x.Lease(key))
+			left--
+		}
+		return left > 0 && scanned < maxListingScan && strings.HasPrefix(key, g.pattern.Prefix())
+	})
+	x.s.budget.Spend(budget.Key * scanned)
+	return left <= 0
+}
+
+func (b *board) ancestryOf(ref string) *boardpb.Ancestry {
+	v, _ := ancestryTable.on(b).get(ref)
+	return v
+}
+
+func (x *Txn) commitAncestry(at uint64) {
+	for _, ch := range ancestryTable.staged(x).list {
+		x.storeAncestry(at, ch.key, ch.v)
+	}
+}
+
+// storeAncestry commits one record, or with nil its end.
+func (x *Txn) storeAncestry(at uint64, ref string, v *boardpb.Ancestry) {
+	b, old := x.b, x.b.ancestryOf(ref)
+	if v == nil {
+		x.account(ancestryTable.on(b).drop(at, ref), Sum{})
+	} else {
+		sum := x.s.enc.ancestry(b.name, v)
+		x.account(ancestryTable.on(b).put(at, ref, v, sum), sum)
+	}
+	x.s.budget.Spend(budget.Change/2 + 2*budget.Read*(len(old.GetRefs())+len(v.GetRefs())))
+	b.unpublished |= 1 << ancestryTable.position
+	b.indexAncestry(old, -1)
+	b.indexAncestry(v, +1)
+}
+
+func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
+	if v == nil {
+		return
+	}
+	index := &b.lineage.ancestry
+	index.memory += sign * (ancestryMemory + len(v.Ref) + (linkMemory+len(v.Ref))*len(v.Refs) + 2*textBytes(v.Refs) + int(NeedsBytes(v.Patterns)))
+	for _, ref := range v.Refs {
+		if b.meter.spend(1); sign > 0 {
+			index.naming.add(ref, v.Ref)
+		} else {
+			index.naming.remove(ref, v.Ref)
+		}
+		b.followMark(ref)
+	}
+	b.followMark(v.Ref)
+}
+
+// keeps tells whether the board has the record of a ref that can be invalidated. Messages stay.
+func (b *board) keeps(ref string) bool {
+	at, why := ParseRef(ref)
+	return why == "" && (at.Kind == RefMessage || b.key(at.Key).Retains(at.Number) || b.spares(at.Key, at.Number))
+}
+
+// isCited tells whether a version or a message cites a ref, or an item that a trigger owes is going to.
+func (b *board) isCited(ref string) (cited bool) {
+	eachPair(&b.citing, ref+"\x00", func(_, _ string) bool { cited = true; return false })
+	return cited || b.lineage.firings.has(ref)
+}
+
+// droppedVersions lists the versions that this Txn gives up, by ref, if anything may rest on them.
+func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
+	if x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory == 0 || !x.AtLevel(Level5) {
+		return nil
+	}
+	add := func(e *boardpb.Entry) {
+		if dropped == nil {
+			dropped = map[string]*boardpb.Entry{}
+		}
+		dropped[EntryRef(e)] = e
+	}
+	for _, ch := range entryTable.staged(x).list {
+		if old := x.b.key(ch.key); old != nil {
+			for _, p := range old.droppedIn(ch.v) {
+				add(p.entry())
+			}
+		}
+	}
+	for _, ch := range sparedTable.staged(x).list {
+		if old, found := sparedTable.on(x.b).get(ch.key); found && ch.drop {
+			add(old)
+		}
+	}
+	return dropped
+}
+
+// leaveAncestry runs when the tables of a Txn are committed. It stores what the dropped versions rested on, and gives up unused records.
+func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
+	b, index := x.b, &x.b.lineage.ancestry
+	var left []*boardpb.Ancestry
+	for ref, e := range dropped { // none is stored before all are made, so the order does not matter
+		if cited := b.isCited(ref); (cited || index.naming.has(ref)) && !b.keeps(ref) {
+			if v := x.inherit(e, dropped); cited || !isEmptyAncestry(v) || b.ancestryOf(ref) != nil {
+				left = append(left, v)
+			}
+		}
+		b.followMark(ref)
+	}
+	for _, v := range left {
+		x.storeAncestry(at, v.Ref, v)
+	}
+	for n := 0; index.unused.Len() > 0 && n < maxListedInputs+len(dropped) && !x.s.budget.Overdrawn(); n++ {
+		ref, _ := index.unused.Min()
+		x.storeAncestry(at, ref, nil)
+	}
+}
+
+// inherit lists the nearest records below a dropped version that are invalidated, or still can be. It skips those in
+// between, so a chain of versions that each cite the last one leaves a single record.
+func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boardpb.Ancestry {
+	b, v := x.b, &boardpb.Ancestry{Ref: EntryRef(e), Rev: e.Rev}
+	var todo []string
+	cited := map[string]bool{} // of each ref that was met
+	expand := func(ref string) {
+		cites, stored := dropped[ref].GetCites(), b.ancestryOf(ref)
+		v.Incomplete = v.Incomplete || stored.GetIncomplete() || len(stored.GetPatterns()) > 0
+		for i, below := range slices.Concat(cites, stored.GetRefs()) {
+			if _, met := cited[below]; !met && canCite(below) {
+				cited[below], todo = i < len(cites), append(todo, below)
+			}
+		}
+	}
+	expand(v.Ref)
+	for i, own := 0, len(todo); i < len(todo); i++ {
+		ref := todo[i]
+		_, invalid := markTable.on(b).get(ref)
+		kept := b.keeps(ref)
+		if room := max(own, MaxCites) - len(v.Refs); kept && room > 0 || invalid && room > -MaxRestsOn {
+			v.Refs = append(v.Refs, strings.Clone(ref))
+		} else if kept || invalid || cited[ref] && dropped[ref] == nil && b.ancestryOf(ref) == nil {
+			v.Incomplete = true
+		}
+		if !kept && len(todo) < 2*own+maxInherited {
+			expand(ref)
+		} else if !kept && (dropped[ref] != nil || b.ancestryOf(ref) != nil) {
+			v.Incomplete = true
+		}
+	}
+	x.s.budget.Spend(budget.Read * len(todo))
+	return v
+}
+
+// MayCiteRemoved tells whether a ref that the board no longer has is known to have existed: something cites it, as a
+// triggered item cites its cause, or it may be an input of the item under which the command runs.
+func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
+	if !x.AtLevel(Level5) || ref.Number == 0 {
+		return false
+	}
+	for source := range lineage.Sources(x.Lease(item)) {
+		if p, _ := ParsePattern(source.Name); ref.Kind == RefKey && p.Match(ref.Key) && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
+			return true
+		}
+	}
+	return x.b.isCited(ref.String())
+}
+
+func (f *forking) ancestry() {
+	ancestryTable.walk(f.then, func(v *boardpb.Ancestry) bool { return v.Rev > f.then.Rev() || f.carry("ancestry", v, 0) })
+}
+
+func (s *soundness) ancestry() {
+	isNoRef := func(text string) bool {
+		ref, why := ParseRef(text)
+		return why != "" || ref.String() != text
+	}
+	ancestryTable.on(s.b).scan(func(ref string, r *Record[*boardpb.Ancestry]) bool {
+		v := r.newest()
+		return s.must(!isNoRef(ref) && !slices.ContainsFunc(v.Refs, isNoRef), "the ancestry of %q is not valid", ref)
+	})
+}

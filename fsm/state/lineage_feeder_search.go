@@ -1,0 +1,200 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// maxStuckWork bounds the search for what a blocked feeder waits for. Beyond it the step waits, and reads report it as
+// stuck if it waits in vain.
+const maxStuckWork = budget.PerEntry / 2
+
+// aboveAllKeys ends the range of a prefix.
+const aboveAllKeys = "\x7f"
+
+// feederSearch looks for a feeder that a step must wait for. It goes down the keys, because workers mostly go up:
+// the feeder that it finds then lasts. Pass 0 begins at the last one found, and pass 1 covers all.
+type feederSearch struct {
+	x          *Txn
+	step       *boardpb.Lease
+	patterns   []Pattern
+	passedOver uint64
+
+	inVain             map[obstacle]bool
+	scanned, stuckWork int
+}
+
+// obstacle is an item or a pattern that a feeder waits for.
+type obstacle struct {
+	name      string
+	viaFeeder bool // another step on the way stops waiting by itself if this is stuck, so only a circle counts
+}
+
+// advanceFeeder must be the only work of its Txn, because it reads committed statuses.
+func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
+	step := x.Lease(f.Key)
+	if len(activeAfter(step)) == 0 {
+		x.endFollowUp(f)
+		return
+	}
+	fed, triggers := widestPatterns(step.After), x.b.triggers.awaited
+	s := feederSearch{x: x, step: step, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
+	x.s.budget.Spend(changePrice(step) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
+	var found, next string
+	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
+		if postsIntoAny(prefix, fed) || postsIntoAny(prefix, s.patterns) {
+			found = prefix + "*"
+		}
+	})
+	pass, from := f.Pass, f.From
+	if found == "" && pass == 0 {
+		if found, next = s.scan(cmp.Or(from, step.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
+			pass, from, s.passedOver = 1, aboveAllKeys, 0
+		}
+	}
+	if found == "" && pass > 0 {
+		found, next = s.scan(from)
+	}
+	if next != "" {
+		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: f.Key, From: next, Pass: pass, PassedOver: s.passedOver})
+		return
+	}
+	if x.endFollowUp(f); isHeld(step) {
+		s.passedOver = step.Lineage.GetGaps().GetFeeders()
+	} else if found != "" || pass == 0 {
+		s.passedOver = 0
+	}
+	if awaiting, _ := x.awaits(step); awaiting != step.Awaiting || found != step.Lineage.GetFeeder() || s.passedOver != step.Lineage.GetGaps().GetFeeders() {
+		step = CloneLease(step)
+		lineage.Change(step, func(v *boardpb.Lineage) { v.Feeder, v.Gaps.Feeders = found, s.passedOver })
+		x.PutLease(step)
+	}
+}
+
+// waitsAnyway tells that the whole search can wait until nothing else blocks the step. One that lacks a first match
+// would count as stuck meanwhile.
+func (s *feederSearch) waitsAnyway() bool {
+	alone := CloneLease(s.step)
+	alone.Lineage = nil
+	awaiting, unmatched := s.x.awaits(alone)
+	return unmatched == 0 && !isHeld(alone) && (awaiting || alone.Unmet > 0)
+}
+
+// scan goes down from a key. It returns a feeder, or the key to go on with if the budget is spent, or neither.
+func (s *feederSearch) scan(from string) (found, next string) {
+	var prefixes []string
+	for _, p := range s.patterns {
+		prefixes = append(prefixes, p.Prefix())
+	}
+	slices.Sort(prefixes)
+	var ranges []string
+	for _, prefix := range prefixes {
+		if len(ranges) == 0 || !strings.HasPrefix(prefix, ranges[len(ranges)-1]) {
+			ranges = append(ranges, prefix)
+		}
+	}
+	for i := len(ranges) - 1; i >= 0 && from != "" && found+next == ""; i-- {
+		leaseTable.on(s.x.b).index.Descend(min(from, ranges[i]+aboveAllKeys), func(key string, r *Record[storedLease]) bool {
+			if !strings.HasPrefix(key, ranges[i]) {
+				return false
+			}
+			// What it has learned about stuck items ends with this commit, so it makes use of that first.
+			if s.scanned > s.stuckWork/budget.Read && s.x.s.budget.Spent() {
+				next = key
+				return false
+			}
+			s.scanned++
+			s.x.s.budget.Spend(budget.Key * len(s.patterns))
+			if workBefore := s.stuckWork; s.mustAwait(key, r.newest().now) {
+				if found = key; workBefore > 0 && s.stuckWork > maxStuckWork { // the next commit has all its work for this one
+					found, next = "", key
+				}
+			}
+			return found+next == ""
+		})
+	}
+	return found, next
+}
+
+func (s *feederSearch) mustAwait(key string, stored *packed) bool {
+	if status := stored.status(); status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED ||
+		key == s.step.Key || !slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) }) {
+		return false
+	}
+	s.x.s.budget.Spend(2 * budget.Read)
+	l, isPeer := stored.lease(), false
+	Patterns(l.After, func(entry string, _ uint32) {
+		p, _ := ParsePattern(entry)
+		isPeer = isPeer || slices.Contains(s.step.After, entry) && p.Match(key)
+	})
+	if !l.Posted || isPeer {
+		return false
+	}
+	if l.Pending() && lineage.RootPos(l) < max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) &&
+		(isHeld(l) || s.x.HoldOn(key).Why != boardpb.FieldPaused && !s.waitsInVain(obstacle{name: key})) {
+		return true
+	}
+	s.passedOver++
+	return false
+}
+
+// waitsInVain tells whether an obstacle stays until somebody acts, or until the step has run.
+func (s *feederSearch) waitsInVain(o obstacle) (inVain bool) {
+	if known, seen := s.inVain[o]; seen || s.stuckWork > maxStuckWork {
+		return known
+	}
+	s.inVain[o] = false
+	if strings.Contains(o.name, "*") {
+		inVain = s.patternInVain(o)
+	} else {
+		inVain = o.name == s.step.Key || s.itemInVain(o)
+	}
+	s.inVain[o] = inVain
+	return inVain
+}
+
+func (s *feederSearch) spend(units int) {
+	s.stuckWork += units
+	s.x.s.budget.Spend(units)
+}
+
+func (s *feederSearch) patternInVain(o obstacle) (inVain bool) {
+	p, _ := ParsePattern(o.name)
+	if Covers(p, s.step) {
+		return true
+	}
+	s.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
+		s.spend(1)
+		inVain = status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED && p.Match(key) && Covers(p, s.x.b.lease(key)) && s.waitsInVain(obstacle{key, o.viaFeeder})
+		return !inVain && strings.HasPrefix(key, p.Prefix()) && s.stuckWork <= maxStuckWork
+	})
+	return inVain
+}
+
+func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
+	l := s.x.b.lease(o.name)
+	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		return l.GetState() == boardpb.LeaseState_LEASE_STATE_PARKED && !o.viaFeeder
+	}
+	s.spend(budget.Read * (1 + len(l.Needs) + len(l.After)))
+	feeder := l.Lineage.GetFeeder()
+	Patterns(l.After, func(entry string, bit uint32) {
+		p, _ := ParsePattern(entry)
+		inVain = inVain || l.Unmatched&bit != 0 && feeder == "" && !o.viaFeeder && !s.x.SeeksFeeder(l.Key) && !s.x.IsOpen(p)
+	})
+	for source := range lineage.Sources(l) {
+		if inVain || source.Link == lineage.Trigger {
+			continue
+		}
+		item := s.x.b.lease(source.Name)
+		if source.IsPattern() || source.Includes(l, item) && (item.Pending() || source.Link == lineage.Needs) {
+			inVain = s.waitsInVain(obstacle{source.Name, o.viaFeeder})
+		}
+	}
+	return inVain || feeder != "" && !strings.Contains(feeder, "*") && s.waitsInVain(obstacle{feeder, true})
+}

@@ -1,0 +1,161 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// A feeder of a pattern is an unfinished item whose completion makes triggers post an item of that pattern, directly
+// or through others. A step waits for the feeders that existed when it was posted and that can run, and for the items
+// that triggers owe. Counts cannot tell which feeders can run. So a step names one of them, and a follow-up looks for
+// the next when that one ends, or when somebody changes what can run.
+
+const onDone = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
+
+// postsInto tells whether a trigger with a prefix can post an item of a pattern. Their keys go on with a number.
+func postsInto(prefix string, p Pattern) bool {
+	if !strings.HasPrefix(prefix, p.Prefix()) && !strings.HasPrefix(p.Prefix(), prefix) {
+		return false
+	}
+	return strings.ContainsFunc("123456789", func(digit rune) bool {
+		items, _ := ParsePattern(prefix + string(digit) + "*")
+		return items.Overlaps(p)
+	})
+}
+
+func postsIntoAny(prefix string, patterns []Pattern) bool {
+	return slices.ContainsFunc(patterns, func(p Pattern) bool { return postsInto(prefix, p) })
+}
+
+// feederPatterns lists the patterns of the feeders of some patterns. It uses the list of triggers up.
+func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
+	all := slices.Clone(fed)
+	for i := 0; i < len(all); i++ {
+		triggers = slices.DeleteFunc(triggers, func(t *boardpb.Trigger) bool {
+			feeds := t.Event == onDone && postsInto(t.Post, all[i])
+			if feeds && !slices.ContainsFunc(all[len(fed):], func(p Pattern) bool { return p.text == t.On }) {
+				on, _ := ParsePattern(t.On)
+				all = append(all, on)
+			}
+			return feeds
+		})
+	}
+	return all[len(fed):]
+}
+
+// FeederPatterns lists the patterns of the feeders of a pattern.
+func (b *Board) FeederPatterns(p Pattern) []Pattern {
+	if p.Literal() {
+		return nil
+	}
+	return feederPatterns(slices.Collect(b.Triggers), []Pattern{p})
+}
+
+// OwedItems is how many items of some patterns triggers have yet to post. A trigger that is still going through what
+// was there before it counts as one.
+func (b *Board) OwedItems(patterns ...Pattern) (n uint64) {
+	patterns = slices.DeleteFunc(slices.Clone(patterns), Pattern.Literal) // a key names an item that exists
+	eachOwed(treesOf(b).owed, slices.Collect(b.Triggers), func(prefix string, items uint64) {
+		if postsIntoAny(prefix, patterns) {
+			n += items
+		}
+	})
+	return n
+}
+
+func eachOwed(owed *numberMap, triggers []*boardpb.Trigger, each func(prefix string, items uint64)) {
+	if owed != nil {
+		owed.Scan(func(prefix string, items uint64) bool { each(prefix, items); return true })
+	}
+	for _, t := range triggers {
+		if t.CatchingUp {
+			each(t.Post, 1)
+		}
+	}
+}
+
+// awaitedPrefixes lists the prefixes of the triggers that a step may have to wait for. What this Txn staged does not show.
+func (x *Txn) awaitedPrefixes() (prefixes []string) {
+	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, _ uint64) { prefixes = append(prefixes, prefix) })
+	for _, t := range x.b.triggers.awaited {
+		prefixes = append(prefixes, t.Post)
+	}
+	x.s.budget.Spend(budget.Key * len(prefixes))
+	return prefixes
+}
+
+// followFeeders decides which steps must look for a feeder after a staged change of an item.
+func (x *Txn) followFeeders(old, l *boardpb.Lease) {
+	const blocked = boardpb.ItemStatus_ITEM_STATUS_BLOCKED
+	if len(l.After) == 0 && x.b.after.followed == 0 {
+		return
+	}
+	edited := !slices.Equal(old.GetAfter(), l.After) || !sameNeeds(old, l, (*boardpb.Lease).GetNeeds)
+	unblocked := old.Status() == blocked && l.Status() != blocked && old.Lineage.GetFeeder() == ""
+	if len(activeAfter(l)) > 0 && (edited || unblocked || cameBack(old, l)) {
+		patterns := widestPatterns(l.After)
+		if slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) }) {
+			x.seekFeeder(l.Key)
+		}
+	}
+	stopped := old.Pending() && !l.Pending() || isHeld(old) && !isHeld(l)
+	existed := x.b.packedLease(l.Key) != nil
+	mayFreeOne := cameBack(old, l) || existed && (edited || old.GetUnmatched() != l.Unmatched) || stopped && old.Status() == blocked
+	mayStopOne := x.b.lineage.feeders.pairs.Len() > 0 && (edited || stopped &&
+		(l.Status() == blocked || l.Dependents > 0 && l.State == boardpb.LeaseState_LEASE_STATE_PARKED || x.b.lineage.feeders.has(l.Key)))
+	if mayFreeOne || mayStopOne {
+		x.RecheckFeeders()
+	}
+}
+
+// RecheckFeeders makes the steps that come after the items of triggers look for a feeder again. The prefixes are those
+// of triggers that this Txn has added, or has made owe items.
+func (x *Txn) RecheckFeeders(prefixes ...string) {
+	if !x.AtLevel(Level5) || x.b.after.followed == 0 {
+		return
+	}
+	if !x.rechecked {
+		x.rechecked, prefixes = true, append(prefixes, x.awaitedPrefixes()...)
+	}
+	for _, prefix := range prefixes {
+		recheck := func(entry string) {
+			x.s.budget.Spend(budget.Read)
+			if p, _ := ParsePattern(entry); !p.Literal() && postsInto(prefix, p) {
+				x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Recheck: true, Matched: x.followUp(followersLeft, entry).GetMatched()})
+			}
+		}
+		x.s.budget.Spend(budget.Key * len(prefix))
+		for n := range len(prefix) + 1 {
+			x.b.followers.headsUnder(prefix[:n]+"*", recheck)
+		}
+		for _, digit := range "123456789" {
+			x.b.followers.headsUnder(prefix+string(digit), recheck)
+		}
+	}
+}
+
+// recheckOwed runs when a firing is staged.
+func (x *Txn) recheckOwed(f *boardpb.Firing) {
+	if x.b.lineage.feeders.pairs.Len() > 0 && firingTable.on(x.b).record(keyOfFiring(f)) != nil {
+		x.RecheckFeeders()
+	}
+	for _, t := range f.Triggers {
+		if x.AtLevel(Level5) && x.b.lineage.owed.of(t.Post) == 0 && !slices.Contains(x.newlyOwed, t.Post) {
+			x.newlyOwed = append(x.newlyOwed, t.Post)
+			x.RecheckFeeders(t.Post)
+			for _, ch := range leaseTable.staged(x).list { // the index lacks the steps that this Txn has posted
+				if x.s.budget.Spend(budget.Key); len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
+					x.seekFeeder(ch.key)
+				}
+			}
+		}
+	}
+}
+
+func (x *Txn) seekFeeder(step string) { x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: step}) }
+
+// SeeksFeeder tells that a step may seem ready although it has to wait.
+func (x *Txn) SeeksFeeder(step string) bool { return x.followUp(feederLeft, step) != nil }

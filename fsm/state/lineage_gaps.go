@@ -1,0 +1,121 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// noteGaps stores in an item that is being granted what its input lacks.
+func (x *Txn) noteGaps(l *boardpb.Lease) {
+	if len(l.Needs)+len(l.After) == 0 && l.Lineage.GetGaps() == nil {
+		return
+	}
+	gaps := x.gapsOf(l)
+	if l.Lineage.GetGaps() == nil && gaps.Gone+gaps.PerhapsGone+gaps.Parked == 0 && gaps.OutdatedBy == "" {
+		return
+	}
+	lineage.Change(l, func(v *boardpb.Lineage) {
+		if gaps.Feeders = v.Gaps.Feeders; !lineage.CauseIsOutdated(v) {
+			v.OutdatedRev = 0 // this state begins with the mark
+		}
+		v.Gaps = gaps
+	})
+}
+
+// withLateGaps returns an item that also counts the inputs which were removed while it ran, and tells whether there are any.
+func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
+	then, now := l.Lineage.GetGaps(), x.gapsOf(l)
+	if more = now.Gone+now.PerhapsGone > then.GetGone()+then.GetPerhapsGone(); more {
+		l = x.CloneLease(l)
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.PerhapsGone = now.Gone + now.PerhapsGone - v.Gaps.Gone })
+	}
+	return l, more
+}
+
+// gapsOf looks at the sources of an item as they are now.
+func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
+	gaps := &boardpb.InputGaps{}
+	patterns := widestPatterns(l.After)
+	var counted map[string]bool // a key may be among both the needs and the after
+	for source := range lineage.Sources(l) {
+		x.s.budget.Spend(budget.Read)
+		outdated := false
+		switch {
+		case source.Link == lineage.Trigger:
+			outdated = lineage.CauseIsOutdated(l.Lineage)
+		case source.IsPattern():
+			outdated = x.afterGroup(source.Name).now().outdated > 0
+		default:
+			item := x.itemOf(l, source)
+			outdated = isDone(item) && lineage.OutdatedBy(item) != ""
+			gone, parked := item == nil || x.lostResult(item), item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
+			if !gone && !parked || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
+				break
+			}
+			if counted == nil {
+				counted = map[string]bool{}
+			}
+			if counted[source.Name] = true; gone {
+				gaps.Gone++
+			} else {
+				gaps.Parked++
+			}
+		}
+		if outdated {
+			gaps.OutdatedBy = cmp.Or(gaps.OutdatedBy, source.Name)
+		}
+	}
+	for i, p := range patterns {
+		gone, perhaps := x.goneFor(l, p.text)
+		if slices.ContainsFunc(patterns[:i], p.Overlaps) { // they may have counted the same items
+			gone, perhaps = 0, perhaps+gone
+		}
+		gaps.Gone, gaps.PerhapsGone = gaps.Gone+gone, gaps.PerhapsGone+perhaps
+		gaps.Parked += uint64(x.afterGroup(p.text).now().parked)
+	}
+	return gaps
+}
+
+// widestPatterns are the patterns of after that no other one covers.
+func widestPatterns(after []string) (patterns []Pattern) {
+	Patterns(after, func(entry string, _ uint32) {
+		p, _ := ParsePattern(entry)
+		if !slices.ContainsFunc(patterns, func(other Pattern) bool { return other.Covers(p) }) {
+			patterns = append(slices.DeleteFunc(patterns, p.Covers), p)
+		}
+	})
+	return patterns
+}
+
+// lostResult tells whether the result of a done item had a key of its own, which was deleted or purged since.
+func (x *Txn) lostResult(l *boardpb.Lease) bool {
+	key, version := splitRef(l.GetResultRef())
+	if key == "" || key == l.Key {
+		return false
+	}
+	k := x.Before(key)
+	if l.Rev == x.Rev() { // this Txn has completed it
+		k = x.Key(key)
+	}
+	return k == nil || version < k.deleted() || !k.Retains(version) && !x.b.spares(key, version)
+}
+
+// NoteLostResults runs before a key goes that may hold the results of items which stay.
+func (x *Txn) NoteLostResults(key string) {
+	if x.b.lineage.runs.patterns.empty() {
+		return
+	}
+	note := func(e *boardpb.Entry) bool {
+		l := x.Lease(e.ForClaim.GetKey())
+		if resultKey, version := splitRef(l.GetResultRef()); resultKey == key && version == e.Version {
+			x.countGone(l)
+		}
+		return true
+	}
+	x.Key(key).SinceDelete().Any(func(e *boardpb.Entry) bool { return !note(e) })
+	x.Spared(key, note)
+}

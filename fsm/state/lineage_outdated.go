@@ -1,0 +1,122 @@
+package state
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
+)
+
+// When a result is sent back, everything that was made from it is marked as outdated, directly or through others. The
+// marks are stored, so they outlast the items in between. A later attempt inherits the mark of its input in gapsOf.
+
+// outdate leaves follow-ups that mark the users of a done item.
+func (x *Txn) outdate(l *boardpb.Lease) {
+	begin := func(head string) {
+		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || l.EndedWallMs < made.EndedWallMs || l.EndedWallMs == made.EndedWallMs && l.EndedTMs < made.EndedTMs {
+			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
+				Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}})
+		}
+	}
+	for _, walk := range x.WaitersOf(l) {
+		begin(walk.Head)
+	}
+	x.firingsFor(l, func(f *boardpb.Firing) {
+		f = proto.CloneOf(f)
+		f.Lineage.Gaps, f.Lineage.OutdatedRev = &boardpb.InputGaps{OutdatedBy: f.Lineage.CauseItem}, x.changeRev()
+		x.s.budget.Spend(firingMemory(f) / budget.Read)
+		x.PutFiring(f)
+	})
+}
+
+// firingsFor calls each for the firings of an item's latest result, and of earlier ones that were sent back.
+func (x *Txn) firingsFor(l *boardpb.Lease, each func(*boardpb.Firing)) {
+	eachPair(&x.b.lineage.firings.pairs, l.Key+"\x00", func(_, key string) bool {
+		if f, found := lookup(x, firingTable, key); found && (f.Lineage.CauseGeneration == l.Generation || lineage.CauseIsOutdated(f.Lineage)) {
+			each(f)
+		}
+		return true
+	})
+}
+
+// WithdrawOwed gives up the items that triggers owe for the outdated results of an item, and counts them.
+// goesBack says that its present result is one of those.
+func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*boardpb.Trigger) bool) (n uint64) {
+	x.firingsFor(l, func(f *boardpb.Firing) {
+		if !goesBack && !lineage.CauseIsOutdated(f.Lineage) {
+			return
+		}
+		rest := proto.CloneOf(f)
+		rest.Triggers = nil
+		for _, t := range f.Triggers {
+			if may(t) {
+				n++
+			} else {
+				rest.Triggers = append(rest.Triggers, t)
+			}
+		}
+		if !dryRun {
+			x.PutFiring(rest)
+		}
+	})
+	return n
+}
+
+// advanceOutdated takes one pass for each index of users. A held user that ends meanwhile moves to a later index.
+func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
+	x.s.budget.Spend(budget.Change)
+	indexes, from, taken := x.b.userIndexes(), f.From, 0
+	for pass := f.Pass; pass < uint32(len(indexes)); pass++ {
+		source := lineage.Source{Link: indexes[pass].link, Name: f.Key}
+		from = x.sweep(indexes[pass].links, f.Key, from, func(key string) bool {
+			if !x.hasRoom(taken) {
+				return false
+			}
+			taken++
+			x.s.budget.Spend(budget.Read)
+			if user := x.Lease(key); x.lacksMark(user, source, f.Made) {
+				x.markOutdated(user, f.Key)
+			}
+			return true
+		})
+		if x.followUp(outdatedLeft, f.Key) != f { // an earlier result has made it begin again
+			return
+		}
+		if from != "" {
+			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: f.Key, From: from, Pass: pass, Made: f.Made})
+			return
+		}
+	}
+	x.endFollowUp(f)
+}
+
+// lacksMark tells whether an item has used the result that an attempt at its source made, and does not say so yet.
+func (x *Txn) lacksMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
+	if source.Link == lineage.Trigger {
+		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
+	}
+	return (isDone(user) || isHeld(user)) && lineage.OutdatedBy(user) == "" && !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs()) &&
+		(source.IsPattern() || x.itemOf(user, source) != nil)
+}
+
+// markOutdated leaves the item's rev as it is, because retention and steering go by that.
+func (x *Txn) markOutdated(user *boardpb.Lease, by string) {
+	x.s.budget.Spend(2 * changePrice(user))
+	user = CloneLease(user)
+	lineage.Change(user, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = by, x.Head() })
+	if x.PutLease(user); isDone(user) {
+		x.outdate(user)
+	}
+}
+
+// lineageThen takes back a mark that came after the fork's rev.
+func (f *forking) lineageThen(v *boardpb.Lineage) *boardpb.Lineage {
+	if v.GetOutdatedRev() <= f.then.Rev() {
+		return v
+	}
+	l := &boardpb.Lease{Lineage: v}
+	lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = "", 0 })
+	return l.Lineage
+}

@@ -1,0 +1,76 @@
+package state
+
+import (
+	"raftboard/fsm/internal/limits"
+	boardpb "raftboard/fsm/pb"
+)
+
+const lineageTag, stoppedAttemptTag = 52, 12 // see attemptInputTag
+
+func (e *encoder) writeLineage(l *boardpb.Lease) {
+	for i, p := range l.Previous {
+		if p.Stopped {
+			e.added(stoppedAttemptTag, uint64(i+1))
+		}
+	}
+	v := l.Lineage
+	if v == nil {
+		return
+	}
+	for _, n := range [...]uint64{lineageTag, uint64(v.Event), v.CauseGeneration, v.RootPos, uint64(v.Depth), v.AfterPos, v.EndedRev, v.OutdatedRev} {
+		e.u64(n)
+	}
+	for _, text := range [...]string{v.CauseItem, v.Chain, v.ParentPoster, v.Feeder, v.SparedFor} {
+		e.str(text)
+	}
+	if e.flag(v.Gaps != nil); v.Gaps != nil {
+		for _, n := range [...]uint64{v.Gaps.Gone, v.Gaps.PerhapsGone, v.Gaps.Parked, v.Gaps.Feeders} {
+			e.u64(n)
+		}
+		e.str(v.Gaps.OutdatedBy)
+	}
+}
+
+func (r *reader) lineage(l *boardpb.Lease) {
+	for r.has(stoppedAttemptTag) {
+		if i := r.u64() - 1; i < uint64(len(l.Previous)) {
+			l.Previous[i].Stopped = true
+		} else {
+			r.fail()
+		}
+	}
+	if l.Lineage = nil; !r.has(lineageTag) {
+		return
+	}
+	l.Lineage = &boardpb.Lineage{Event: boardpb.TriggerEvent(r.u64()), CauseGeneration: r.u64(), RootPos: r.u64(), Depth: r.u32(), AfterPos: r.u64(),
+		EndedRev: r.u64(), OutdatedRev: r.u64(), CauseItem: r.str(), Chain: r.str(), ParentPoster: r.str(), Feeder: r.str(), SparedFor: r.str()}
+	if r.flag() {
+		l.Lineage.Gaps = &boardpb.InputGaps{Gone: r.u64(), PerhapsGone: r.u64(), Parked: r.u64(), Feeders: r.u64(), OutdatedBy: r.str()}
+	}
+}
+
+// linkMemory is the price of a pair in an index, beside its texts.
+const linkMemory = 48
+
+// lineageMemory is what the lineage of an item, which may be nil, costs in its states and in the indexes.
+func lineageMemory(l *boardpb.Lease) (memory int) {
+	if v := l.GetLineage(); v != nil {
+		for _, head := range [...]string{v.CauseItem, v.Feeder, v.SparedFor} {
+			if head != "" {
+				memory += linkMemory + len(l.Key) + 2*len(head)
+			}
+		}
+		memory += len(v.Chain) + len(v.ParentPoster) + len(v.Gaps.GetOutdatedBy())
+	}
+	return memory
+}
+
+func isPatternOrEmpty(text string) bool {
+	_, why := ParsePattern(text)
+	return text == "" || why == ""
+}
+
+func isSoundLineage(v *boardpb.Lineage) bool {
+	return v == nil || (v.CauseItem == "" || CheckKey(v.CauseItem) == "") && len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal &&
+		isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.Gaps.GetOutdatedBy())
+}

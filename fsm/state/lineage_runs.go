@@ -1,0 +1,224 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// A step must learn exactly how many of its inputs are gone, which the groups of removed items cannot tell. So each
+// pattern that a step comes after counts for itself, run by run.
+
+var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: by pattern
+
+const (
+	maxRuns       = 16
+	maxUnusedRuns = 64 // records whose steps have all gone; they stay for the next step with the same pattern
+	runMemory     = 96
+)
+
+type runIndex struct {
+	patterns patternMap[Pattern]
+	steps    totals    // the items that have each pattern in their after
+	unused   stringSet // by rev and pattern
+	memory   int
+}
+
+func (e *encoder) patternRuns(board string, v *boardpb.PatternRuns) Sum {
+	e.start('z', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+func (b *board) runsOf(entry string) *boardpb.PatternRuns {
+	v, _ := runsTable.on(b).get(entry)
+	return v
+}
+
+func (x *Txn) commitRuns(at uint64) {
+	for _, ch := range runsTable.staged(x).list {
+		x.b.followRuns(x.b.runsOf(ch.key), ch.v)
+	}
+	commitPlain(x, at, runsTable, (*encoder).patternRuns)
+	for _, ch := range runsTable.staged(x).list {
+		x.b.followSparing(ch.key)
+	}
+}
+
+func (b *board) followRuns(old, v *boardpb.PatternRuns) {
+	index := &b.lineage.runs
+	index.memory += runMemory * (len(v.GetRuns()) - len(old.GetRuns()))
+	switch {
+	case old == nil && v != nil:
+		if p, why := ParsePattern(v.Pattern); why == "" { // a forged file is refused later
+			index.patterns.add(p, p)
+			b.followUnusedRuns(v)
+		}
+	case old != nil && v == nil:
+		p, _ := ParsePattern(old.Pattern)
+		index.patterns.remove(p)
+		index.unused.Delete(revKey(old.Rev, old.Pattern))
+	}
+}
+
+func (b *board) followUnusedRuns(v *boardpb.PatternRuns) {
+	switch index := &b.lineage.runs; {
+	case v == nil:
+	case index.steps.of(v.Pattern) == 0:
+		index.unused.Insert(revKey(v.Rev, v.Pattern))
+	default:
+		index.unused.Delete(revKey(v.Rev, v.Pattern))
+	}
+}
+
+func (b *board) countSteps(l *boardpb.Lease, sign int) {
+	Patterns(l.GetAfter(), func(entry string, _ uint32) {
+		b.lineage.runs.steps.add(entry, 1, sign)
+		b.followUnusedRuns(b.runsOf(entry))
+	})
+}
+
+// trimRuns drops some of the oldest records that no step uses.
+func (x *Txn) trimRuns() {
+	surplus := min(x.b.lineage.runs.unused.Len()-maxUnusedRuns, PurgePerStep)
+	if surplus <= 0 {
+		return
+	}
+	x.b.lineage.runs.unused.Scan(func(at string) bool {
+		if _, entry := splitRevKey(at); runsTable.staged(x).lookup(entry) == nil {
+			x.s.budget.Spend(budget.Change)
+			runsTable.put(x, entry, nil, true)
+		}
+		surplus--
+		return surplus > 0
+	})
+}
+
+// runs returns the record of a pattern. A new one begins with what the groups of removed items know.
+func (x *Txn) runs(entry string) *boardpb.PatternRuns {
+	if v, found := lookup(x, runsTable, entry); found {
+		return v
+	}
+	p, _ := ParsePattern(entry)
+	first := &boardpb.PatternRun{Begun: true}
+	removed, _ := lookup(x, removedTable, removedKey)
+	for _, g := range removed.GetGroups() {
+		switch keys := groupPattern(g); {
+		case p.Covers(keys):
+			first.Gone += g.Count - g.Unfinished
+		case g.DoneWallMs != 0 && p.Overlaps(keys): // otherwise the runs of these items are over
+			first.PerhapsGone += g.Count - g.Unfinished
+		}
+	}
+	x.s.budget.Spend(budget.Change + budget.Read*len(removed.GetGroups()))
+	v := &boardpb.PatternRuns{Pattern: strings.Clone(entry), Runs: []*boardpb.PatternRun{first}, Rev: x.Head()}
+	runsTable.put(x, v.Pattern, v, false)
+	return v
+}
+
+// editRuns stages the record of a pattern, and returns it to be changed.
+func (x *Txn) editRuns(entry string) *boardpb.PatternRuns {
+	v := x.runs(entry)
+	if runsTable.staged(x).lookup(entry) == nil {
+		x.s.budget.Spend(budget.Change + budget.Read*len(v.Runs))
+		v = proto.CloneOf(v)
+		runsTable.put(x, v.Pattern, v, false)
+	}
+	return v
+}
+
+// lastRun is the index of the newest run that passes a test, or else of the first.
+func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
+	i := len(v.Runs) - 1
+	for i > 0 && !test(v.Runs[i]) {
+		i--
+	}
+	return i
+}
+
+// joinRuns runs when a step is posted, edited or retried.
+func (x *Txn) joinRuns(step *boardpb.Lease) {
+	Patterns(step.After, func(entry string, _ uint32) {
+		v := x.editRuns(entry)
+		own := v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.FromPos <= step.PostedPos })]
+		v.SparesAfterRev = min(v.SparesAfterRev, own.AfterRev)
+	})
+}
+
+// goneFor counts the removed items of a step's run, and of later ones.
+func (x *Txn) goneFor(step *boardpb.Lease, entry string) (gone, perhaps uint64) {
+	v := x.runs(entry)
+	for _, run := range v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= step.PostedPos }):] {
+		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
+	}
+	return gone, perhaps
+}
+
+// eachRunsOf calls each for the patterns with a record that cover an item. The result must not depend on their order.
+func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
+	x.b.lineage.runs.patterns.matching(l.Key, func(p Pattern) {
+		if x.s.budget.Spend(budget.Key); Covers(p, l) {
+			each(p.text)
+		}
+	})
+}
+
+// beginRuns runs when an item is completed.
+func (x *Txn) beginRuns(l *boardpb.Lease) {
+	x.eachRunsOf(l, func(entry string) {
+		if last := len(x.runs(entry).Runs) - 1; !x.runs(entry).Runs[last].Begun {
+			x.editRuns(entry).Runs[last].Begun = true
+		}
+	})
+}
+
+// endRuns runs when a held step is completed. Its rev is that of its grant, so it has seen the items up to there.
+func (x *Txn) endRuns(step *boardpb.Lease) {
+	Patterns(step.After, func(entry string, _ uint32) {
+		if x.FollowerCount(entry) > 1 {
+			return
+		}
+		v := x.editRuns(entry)
+		if v.SparesAfterRev = step.Rev; !v.Runs[len(v.Runs)-1].Begun {
+			return
+		}
+		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: step.Rev})
+		if len(v.Runs) > maxRuns {
+			v.Runs[0].Gone, v.Runs[0].PerhapsGone = v.Runs[1].Gone, v.Runs[0].Gone+v.Runs[0].PerhapsGone+v.Runs[1].PerhapsGone
+			v.Runs = slices.Delete(v.Runs, 1, 2)
+		}
+	})
+}
+
+// countGone runs when an item or its result goes. The item may be nil.
+func (x *Txn) countGone(l *boardpb.Lease) {
+	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // that was counted already
+		return
+	}
+	x.eachRunsOf(l, func(entry string) {
+		v := x.editRuns(entry)
+		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.EndedRev(l) })].Gone++
+	})
+}
+
+// patternRuns leaves out the runs that began after the fork's rev. No fork reaches back before a removal.
+func (f *forking) patternRuns() {
+	runsTable.walk(f.then, func(v *boardpb.PatternRuns) bool {
+		v = proto.CloneOf(v)
+		v.Runs = v.Runs[:1+lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < f.then.Rev() })]
+		v.SparesAfterRev = min(v.SparesAfterRev, v.Runs[len(v.Runs)-1].AfterRev)
+		return f.carry("pattern_runs", v, 0)
+	})
+}
+
+func (s *soundness) patternRuns() {
+	runsTable.on(s.b).scan(func(entry string, r *Record[*boardpb.PatternRuns]) bool {
+		n := len(r.newest().Runs)
+		return s.must(entry != "" && isPatternOrEmpty(entry) && n > 0 && n <= maxRuns, "the runs of %q are not valid", entry)
+	})
+}

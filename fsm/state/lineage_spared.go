@@ -1,0 +1,132 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// A step gets the files of the results that it comes after, so retention spares those while the step is pending. A
+// user who sets keep_done relies on the room, so they go all the same before any limit comes near.
+
+// sparedPercent is how much of a limit may be used. Warnings begin at 80 %.
+const sparedPercent = 75
+
+type sparedItems struct {
+	byEntry  links     // by entry of after, then by rev and key
+	unwanted stringSet // the entries whose oldest item no step waits for
+}
+
+func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
+	entry, at := l.Lineage.SparedFor, revKey(lineage.EndedRev(l), l.Key)
+	if sign > 0 {
+		b.lineage.spared.byEntry.add(entry, at)
+	} else {
+		b.lineage.spared.byEntry.remove(entry, at)
+	}
+	b.followSparing(entry)
+}
+
+// followSparing runs when the steps, the runs or the spared items of an entry have changed.
+func (b *board) followSparing(entry string) {
+	b.lineage.spared.unwanted.Delete(entry)
+	b.eachUnwanted(entry, func(string) bool {
+		b.lineage.spared.unwanted.Insert(strings.Clone(entry))
+		return false
+	})
+}
+
+func (b *board) eachUnwanted(entry string, each func(key string) bool) {
+	if pairs := &b.lineage.spared.byEntry.pairs; pairs.Len() > 0 {
+		eachPair(pairs, entry+"\x00", func(_, at string) bool {
+			rev, key := splitRevKey(at)
+			return !b.wants(entry, rev) && each(key)
+		})
+	}
+}
+
+// wants tells whether a pending step with an entry in its after waits for an item that was done at a rev.
+func (b *board) wants(entry string, rev uint64) bool {
+	return rev > b.runsOf(entry).GetSparesAfterRev() && b.followers.has(entry)
+}
+
+// SpareExpired keeps an expired item if a step waits for its files, and tells whether it has.
+func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
+	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed == 0 || !isDone(l) || x.s.isCrowded(x.b, 0) ||
+		len(x.EntryAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
+		return false
+	}
+	for _, g := range x.groupsMatching(l.Key) {
+		if Covers(g.pattern, l) && x.b.wants(g.pattern.text, lineage.EndedRev(l)) {
+			x.spareFor(l, g.pattern.text)
+			return true
+		}
+	}
+	return false
+}
+
+func (x *Txn) spareFor(l *boardpb.Lease, entry string) {
+	x.s.budget.Spend(changePrice(l))
+	l = x.CloneLease(l)
+	lineage.Change(l, func(v *boardpb.Lineage) { v.SparedFor = entry })
+	x.PutLease(l)
+}
+
+// ReturnSpared gives retention some of the spared items back that no step waits for any more.
+func (x *Txn) ReturnSpared() {
+	left := ExpiredPerStep
+	x.b.lineage.spared.unwanted.Scan(func(entry string) bool {
+		x.b.eachUnwanted(entry, func(key string) bool {
+			if l := x.Lease(key); l != nil {
+				x.spareFor(l, "")
+			}
+			left--
+			return left > 0
+		})
+		return left > 0
+	})
+}
+
+// isCrowded tells whether a board is near a limit, with so many more bytes of files.
+func (s *State) isCrowded(b *board, upload uint64) bool {
+	near := func(used, limit uint64) bool { return 100*used >= sparedPercent*limit }
+	fileLimit := cmp.Or(b.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes)
+	if upload > min(fileLimit, cmp.Or(b.settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes)) {
+		upload = 0 // it is refused in any case
+	}
+	// What counts against that limit falls only with the next sweep, so it cannot tell when enough has gone.
+	files := b.referredBytes + s.boards[ClusterBoard].store.arriving.of(b.name) + upload
+	return near(b.head.liveBytes, b.maxBytes()) || near(s.memory, BudgetOf(s.cluster).Bytes) || near(files, fileLimit)
+}
+
+func (s *State) noteSparedItems(b *board) {
+	if b.lineage.spared.byEntry.pairs.Len() > 0 && b.head.closedRev == 0 {
+		s.sparing[b.name] = true
+	} else if len(s.sparing) > 0 {
+		delete(s.sparing, b.name)
+	}
+}
+
+// CrowdedOut names a spared item that must go now to make room, also for an upload if that is not nil. The key is "" if none must.
+func (s *State) CrowdedOut(upload *boardpb.UploadBegin) (board, key string) {
+	if len(s.sparing) == 0 {
+		return "", ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.sparing)) {
+		b, size := s.boards[name], uint64(0)
+		if _, begun := uploadTable.on(s.boards[ClusterBoard]).get(upload.GetId()); upload.GetBoard() == name && !begun && !upload.Renew {
+			size = upload.Size
+		}
+		if !s.Unsettled(name) && !s.Paused(name) && s.isCrowded(b, size) {
+			pair, _ := b.lineage.spared.byEntry.pairs.Min()
+			_, at, _ := strings.Cut(pair, "\x00")
+			_, key = splitRevKey(at)
+			return name, key
+		}
+	}
+	return "", ""
+}

@@ -1,0 +1,98 @@
+package lineage
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Link is the way in which an item comes from a source.
+type Link uint8
+
+// The links.
+const (
+	Needs Link = iota
+	After
+	Trigger
+)
+
+// Source is one thing that an item comes from.
+type Source struct {
+	Link Link
+	Name string // the key of an item; with After it may be a pattern
+}
+
+// Sources lists what an item comes from. The item may be nil.
+func Sources(l *boardpb.Lease) iter.Seq[Source] {
+	return func(yield func(Source) bool) {
+		if cause := l.GetLineage().GetCauseItem(); cause != "" && !yield(Source{Trigger, cause}) {
+			return
+		}
+		for link, names := range [...][]string{Needs: l.GetNeeds(), After: l.GetAfter()} {
+			for _, name := range names {
+				if !yield(Source{Link(link), name}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// IsPattern tells whether the source can stand for many items.
+func (s Source) IsPattern() bool { return strings.Contains(s.Name, "*") }
+
+// Includes tells whether a source of user stands for an item whose key it matches. The item may be nil.
+func (s Source) Includes(user, item *boardpb.Lease) bool {
+	switch s.Link {
+	case Needs: // an item that was posted later under that key is another one
+		return item.GetPosted() && item.PostedPos < max(user.PostedPos, user.NeedsPos)
+	case After: // two items with the same entry would wait for each other
+		return item.GetPosted() && !slices.Contains(item.After, s.Name)
+	}
+	return item != nil && item.Generation == user.Lineage.GetCauseGeneration()
+}
+
+// Change edits the lineage of a copy of an item. The edit gets a copy too, whose Gaps are not nil.
+func Change(l *boardpb.Lease, edit func(*boardpb.Lineage)) {
+	v := cmp.Or(proto.CloneOf(l.Lineage), &boardpb.Lineage{})
+	v.Gaps = cmp.Or(v.Gaps, &boardpb.InputGaps{})
+	if edit(v); proto.Size(v.Gaps) == 0 {
+		v.Gaps = nil
+	}
+	if l.Lineage = v; proto.Size(v) == 0 {
+		l.Lineage = nil
+	}
+}
+
+// OutdatedBy is the source whose result the latest attempt at an item has used, and which no longer stands, or "".
+func OutdatedBy(l *boardpb.Lease) string { return l.GetLineage().GetGaps().GetOutdatedBy() }
+
+// CauseIsOutdated tells whether that source is the cause of a triggered item. No retry mends that, since its input is a copy.
+func CauseIsOutdated(v *boardpb.Lineage) bool {
+	return v.GetCauseItem() != "" && v.CauseItem == v.Gaps.GetOutdatedBy()
+}
+
+// Gaps is what a reader must know about the input of an item, or nil. An item that waits for its next attempt will begin afresh.
+func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
+	switch {
+	case l.GetState() != boardpb.LeaseState_LEASE_STATE_FREE:
+		return l.GetLineage().GetGaps()
+	case CauseIsOutdated(l.Lineage):
+		return &boardpb.InputGaps{OutdatedBy: l.Lineage.CauseItem}
+	}
+	return nil
+}
+
+// RootPos is the place in the order of posting of an item, or of the first one that has led to it through triggers.
+func RootPos(l *boardpb.Lease) uint64 { return cmp.Or(l.GetLineage().GetRootPos(), l.GetPostedPos()) }
+
+// EndedRev is the rev at which a done, parked or cancelled item ended.
+func EndedRev(l *boardpb.Lease) uint64 { return cmp.Or(l.Lineage.GetEndedRev(), l.Rev) }
+
+// FeederCounts sorts the unfinished items that feed a pattern through triggers by whether a wait includes them.
+type FeederCounts struct{ Awaited, Later, Paused, Parked, Stuck uint64 }
