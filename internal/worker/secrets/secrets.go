@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"encoding/json"
 	"net/url"
 	"regexp"
 	"slices"
@@ -13,7 +14,20 @@ const (
 )
 
 // constant: the name of a variable that holds a secret.
-var secretName = regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$`)
+var secretName = regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK` +
+	`|(^|_)(PAT|CREDS|DSN|JWT)(_|$)|(^|_)(PASS|AUTH|AUTH_CONFIG|COOKIE)$|SSHPASS$|_PWD$|^RAFTBOARD_LOGIN$`)
+
+// constant: a name that looks like that of a secret, but holds a path or the key of an item.
+var publicName = regexp.MustCompile(`(?i)^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$`)
+
+// constant: what stands before a secret in a connection string or a query.
+var secretSetting = regexp.MustCompile(`(?i)(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *`)
+
+// constant: the value of a setting. Without quotes, it may end at a semicolon, or earlier at a space or an ampersand.
+var settingValue = regexp.MustCompile(`^(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))`)
+
+// constant: a string of JSON, with the colon that makes it the name of a field.
+var jsonString = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"(\s*:)?`)
 
 // constant: the password in a URL.
 var urlPassword = regexp.MustCompile(`://[^\s/:]*:([^\s/"]+)@`)
@@ -21,18 +35,20 @@ var urlPassword = regexp.MustCompile(`://[^\s/:]*:([^\s/"]+)@`)
 // List has the secrets of a process, the longest first.
 type List []string
 
-// Find lists the values of the variables that are named like keys, tokens, secrets or passwords, the passwords of URLs in any variable, and more.
+// Find lists the values of the variables that are named like secrets or in RAFTBOARD_MASK, the passwords inside any variable, and more.
 // Each line of a value counts too, because a job may print a private key line by line.
 func Find(environ []string, more ...string) (list List) {
 	values := slices.Clone(more)
+	added := addedNames(environ)
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
-		if secretName.MatchString(name) && name != "RAFTBOARD_KEY" && !strings.HasSuffix(strings.ToUpper(name), "_FILE") {
-			values = append(values, value)
+		texts := []string{value}
+		if secretName.MatchString(name) && !publicName.MatchString(name) || added != nil && added.MatchString(name) {
+			texts = append(texts, jsonValues(value)...)
+			values = append(values, texts...)
 		}
-		for _, found := range urlPassword.FindAllStringSubmatch(value, -1) {
-			decoded, _ := url.PathUnescape(found[1]) // empty if the password is not encoded
-			values = append(values, found[1], decoded)
+		for _, text := range texts {
+			values = append(values, passwordsIn(text)...)
 		}
 	}
 	for _, value := range values {
@@ -44,4 +60,45 @@ func Find(environ []string, more ...string) (list List) {
 	}
 	slices.SortStableFunc(list, func(a, b string) int { return len(b) - len(a) })
 	return list
+}
+
+// addedNames matches the names that RAFTBOARD_MASK lists, in which * stands for any text. It is nil without that variable.
+func addedNames(environ []string) *regexp.Regexp {
+	for _, variable := range environ {
+		if list, is := strings.CutPrefix(variable, "RAFTBOARD_MASK="); is && list != "" {
+			patterns := strings.NewReplacer(",", " ", `\*`, ".*").Replace(regexp.QuoteMeta(strings.ToValidUTF8(list, "")))
+			return regexp.MustCompile(`(?i)^(` + strings.Join(strings.Fields(patterns), "|") + `)$`)
+		}
+	}
+	return nil
+}
+
+// jsonValues lists the string values of a JSON document, both as they are written and as a job would print them.
+func jsonValues(text string) (values []string) {
+	if strings.IndexAny(strings.TrimSpace(text), `{["`) != 0 {
+		return nil
+	}
+	for _, found := range jsonString.FindAllStringSubmatch(text, -1) {
+		if found[2] == "" {
+			var decoded string
+			_ = json.Unmarshal([]byte(found[0]), &decoded) // a malformed string counts as it is written
+			values = append(values, found[1], decoded)
+		}
+	}
+	return values
+}
+
+// passwordsIn lists the secret parts of the URLs and connection strings in a text.
+func passwordsIn(text string) (passwords []string) {
+	matches := urlPassword.FindAllStringSubmatch(text, -1)
+	for _, name := range secretSetting.FindAllStringIndex(text, -1) {
+		matches = append(matches, settingValue.FindStringSubmatch(text[name[1]:]))
+	}
+	for _, found := range matches {
+		for _, password := range found[1:] {
+			decoded, _ := url.PathUnescape(password) // empty if the password is not encoded
+			passwords = append(passwords, password, decoded)
+		}
+	}
+	return passwords
 }

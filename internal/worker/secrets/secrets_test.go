@@ -1,6 +1,13 @@
 package secrets
 
-import "testing"
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
 
 func TestOnlySecretsAreMasked(t *testing.T) {
 	list := Find([]string{"API_KEY=abcdefgh", "db_password=efghijkl", "SSH_KEY=line one\nline two\n", "TOKENS=1000",
@@ -27,5 +34,27 @@ func TestThePasswordOfAURLCounts(t *testing.T) {
 	list := Find([]string{"DB=postgres://u:pass%2Fword@db/x redis://:with@sign@cache", "PAGE=http://host:8080/people/ann@home"})
 	if got := list.Mask("u:pass%2Fword@db pass/word with@sign 8080/people/ann"); got != "u:***@db *** *** 8080/people/ann" {
 		t.Error(got)
+	}
+}
+
+func TestTheCasesThatPythonShares(t *testing.T) {
+	var cases []struct {
+		Name          string
+		Environment   map[string]string
+		Masked, Shown []string
+	}
+	data, err := os.ReadFile("testdata/cases.json")
+	if err := errors.Join(err, json.Unmarshal(data, &cases)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range cases {
+		var environ []string
+		for name, value := range c.Environment {
+			environ = append(environ, name+"="+value)
+		}
+		got := Find(environ).Mask(strings.Join(slices.Concat(c.Masked, c.Shown), "|"))
+		if want := strings.Join(append(slices.Repeat([]string{hidden}, len(c.Masked)), c.Shown...), "|"); got != want {
+			t.Errorf("%s: got %s, want %s", c.Name, got, want)
+		}
 	}
 }

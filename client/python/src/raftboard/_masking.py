@@ -1,15 +1,27 @@
 """Keeps secrets out of the text that a worker sends to the board."""
 
+import json
 import os
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from functools import lru_cache
 from urllib.parse import unquote
 
 MASK = "***"
 LEAST_BYTES = 8  # A shorter value would also match ordinary words and numbers.
 
-_SECRET_NAME = re.compile(r"KEY|TOKEN|SECRET|PASSW|PASSPHRASE|(^|_|SSH)PASS$|_PWD$|^RAFTBOARD_LOGIN$", re.IGNORECASE)
-_PUBLIC_NAME = re.compile(r"^RAFTBOARD_KEY$|_FILE$", re.IGNORECASE)
+_SECRET_NAME = re.compile(
+    r"(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK"
+    r"|(^|_)(PAT|CREDS|DSN|JWT)(_|$)|(^|_)(PASS|AUTH|AUTH_CONFIG|COOKIE)$|SSHPASS$|_PWD$|^RAFTBOARD_LOGIN$"
+)
+_PUBLIC_NAME = re.compile(r"(?i)^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$")
+# In a connection string or a query. Without quotes, a value may end at a semicolon, or earlier at a space or an &.
+_SECRET_SETTING = re.compile(
+    r"(?i)(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *"
+    r"""(?="([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))"""
+)
+_JSON_STRING = re.compile(r'"((?:[^"\\]|\\.)*)"(\s*:)?')  # A colon makes it the name of a field.
 _URL_PASSWORD = re.compile(r'://[^\s/:]*:([^\s/"]+)@')
 _COLOR = r"\x1b[\[(][0-?]*[@-~]"
 
@@ -17,11 +29,34 @@ _COLOR = r"\x1b[\[(][0-?]*[@-~]"
 def secrets_in_environment() -> set[str]:
     """Each line of a value counts too, because a job may log a private key line by line."""
     environ = os.environ.copy()
-    values = [v for name, v in environ.items() if _SECRET_NAME.search(name) and not _PUBLIC_NAME.search(name)]
-    passwords = _URL_PASSWORD.findall(" ".join(environ.values()))
-    values += [*passwords, *map(unquote, passwords)]
+    patterns = environ.get("RAFTBOARD_MASK", "").replace(",", " ").split()
+    added = re.compile("|".join(map(re.escape, patterns)).replace(r"\*", ".*"), re.IGNORECASE)
+    values: list[str] = []
+    for name, value in environ.items():
+        texts = [value]
+        if (_SECRET_NAME.search(name) and not _PUBLIC_NAME.search(name)) or added.fullmatch(name):
+            texts += _json_values(value)
+            values += texts
+        for text in texts:
+            values += _passwords_in(text)
     parts = {part.strip() for value in values for part in (value, *value.splitlines())}
-    return {part for part in parts if len(os.fsencode(part)) >= LEAST_BYTES}
+    return {part for part in parts if len(part.encode(errors="replace")) >= LEAST_BYTES}
+
+
+def _json_values(text: str) -> Iterator[str]:
+    """The string values of a JSON document, both as they are written and as a job would print them."""
+    if text.lstrip().startswith(("{", "[", '"')):
+        for written, colon in _JSON_STRING.findall(text):
+            if not colon:
+                yield written
+                with suppress(ValueError):
+                    yield json.loads(f'"{written}"')
+
+
+@lru_cache(maxsize=1024)  # Every attempt that logs asks for every variable.
+def _passwords_in(text: str) -> tuple[str, ...]:
+    found = _URL_PASSWORD.findall(text) + [form for forms in _SECRET_SETTING.findall(text) for form in forms]
+    return (*found, *map(unquote, found))
 
 
 def masked(text: str, secrets: Collection[str]) -> str:
