@@ -45,9 +45,10 @@ func run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "help" { // as many programs have it
 		args = append(slices.Clone(args[1:]), "--help")
 	}
-	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+	root.PersistentPreRunE = func(cmd *cobra.Command, positional []string) error {
 		endOnHangup(cmd, end)
-		return a.console.Prepare(cmd, args)
+		a.console.WarnOfDroppedValues(cmd, args)
+		return a.console.Prepare(cmd, positional)
 	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)

@@ -39,8 +39,8 @@ type fromFlags struct {
 func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.path, "from", "", "post an item for each row of this `file`, or - for standard input")
 	fs.StringVar(&f.read.PriorityFrom, "priority-from", "", "take each row's priority from this `column`")
-	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "take the ids or keys that each row needs from this `column`")
-	fs.StringVar(&f.read.AfterFrom, "after-from", "", "take the ids, keys or patterns that each row comes after from this `column`")
+	fs.StringArrayVar(&f.read.NeedsFrom, "needs-from", nil, "take the ids or keys that each row needs from this `column`; repeatable")
+	fs.StringArrayVar(&f.read.AfterFrom, "after-from", nil, "take the ids, keys or patterns that each row comes after from this `column`; repeatable")
 	fs.StringVar(&f.read.AssigneeFrom, "for-from", "", "take the name that alone may claim each row from this `column`")
 	fs.StringArrayVar(&f.read.AttachFrom, "attach-from", nil, "attach the files whose paths are in this `column`, which is line for plain lines; repeatable")
 	fs.Func("done-if", "leave out the rows with `column=value,value`, and let no other row wait for them", func(text string) error {

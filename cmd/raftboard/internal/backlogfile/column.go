@@ -1,6 +1,7 @@
 package backlogfile
 
 import (
+	"iter"
 	"slices"
 	"strings"
 	"unicode"
@@ -41,10 +42,11 @@ func foldName(name string) string {
 
 // column is a column that the options refer to.
 type column struct {
-	name     string
-	optional bool
-	seen     bool // some row has it
-	position int  // in the current row; -1 if the row lacks it
+	name      string
+	optional  bool
+	seen      bool  // some row has it
+	repeats   bool  // several columns may have its name, as when Jira exports one for each link or label
+	positions []int // in the current row
 }
 
 // use registers a column that is to be looked up in every row.
@@ -52,6 +54,23 @@ func (r *reader) use(name string) *column {
 	c := &column{name: name}
 	r.columns = append(r.columns, c)
 	return c
+}
+
+// useList is use for a column that may be repeated.
+func (r *reader) useList(name string) *column {
+	c := r.use(name)
+	c.repeats = true
+	return c
+}
+
+// useLists leaves out empty names, which a script gives for a flag that it does not need.
+func (r *reader) useLists(names []string) (columns []*column) {
+	for _, name := range names {
+		if name != "" {
+			columns = append(columns, r.useList(name))
+		}
+	}
+	return columns
 }
 
 // required lists the columns that the user named.
@@ -68,12 +87,9 @@ func (r *reader) required() (names []string) {
 func (r *reader) locate(line int, names []string) error {
 	r.names = names
 	for _, c := range r.columns {
-		c.position = -1
-		switch found := findColumn(names, c.name); len(found) {
-		case 0:
-		case 1:
-			c.position, c.seen = found[0], true
-		default:
+		c.positions = findColumn(names, c.name)
+		c.seen = c.seen || len(c.positions) > 0
+		if len(c.positions) > 1 && !c.repeats {
 			return errorAt(line, "rename one of them", "two columns are named %q", c.name)
 		}
 	}
@@ -95,8 +111,21 @@ func (r *reader) missingColumn(line int, c *column) error {
 
 // in returns the column's cell without the spaces around it, or "" if the row has none.
 func (c *column) in(cells []string) string {
-	if c == nil || c.position < 0 || c.position >= len(cells) {
+	if c == nil || len(c.positions) == 0 || c.positions[0] >= len(cells) {
 		return ""
 	}
-	return strings.TrimSpace(cells[c.position])
+	return strings.TrimSpace(cells[c.positions[0]])
+}
+
+// cellsOf yields all the cells that a row has in some columns, without the spaces around them.
+func cellsOf(cells []string, columns ...*column) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, c := range columns {
+			for _, i := range c.positions {
+				if i < len(cells) && !yield(strings.TrimSpace(cells[i])) {
+					return
+				}
+			}
+		}
+	}
 }

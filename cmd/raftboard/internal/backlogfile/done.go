@@ -47,12 +47,14 @@ type doneTest struct {
 func (r *reader) isDone(cells []string) (done bool) {
 	const shown = 8
 	for _, test := range r.doneIf {
-		switch cell := test.cell.in(cells); {
-		case cell == "", cell == "NaN", cell == "NaT": // a data frame writes an empty cell so
-		case slices.Contains(test.values, "*") && !meansNothing(cell), slices.Contains(test.values, foldValue(cell)):
-			test.matched, done = true, true
-		case len(test.others) < shown && !slices.Contains(test.others, cell):
-			test.others = append(test.others, strings.Clone(cell))
+		for cell := range cellsOf(cells, test.cell) {
+			switch {
+			case cell == "", cell == "NaN", cell == "NaT": // a data frame writes an empty cell so
+			case slices.Contains(test.values, "*") && !meansNothing(cell), slices.Contains(test.values, foldValue(cell)):
+				test.matched, done = true, true
+			case len(test.others) < shown && !slices.Contains(test.others, cell):
+				test.others = append(test.others, strings.Clone(cell))
+			}
 		}
 	}
 	return done

@@ -207,8 +207,8 @@ func (r *reader) addJSON(line int, text string) error {
 	}
 	cells := make([]string, len(names))
 	for _, c := range r.columns {
-		if c.position >= 0 {
-			cells[c.position] = render.Raw(compact(values[c.position])).Text()
+		for _, i := range c.positions {
+			cells[i] = render.Raw(compact(values[i])).Text()
 		}
 	}
 	return r.add(line, compact(text), cells)

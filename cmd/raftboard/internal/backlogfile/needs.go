@@ -10,6 +10,18 @@ import (
 	"raftboard/fsm/state"
 )
 
+// readNeeds adds up the ids that a row has in some columns.
+func (r *reader) readNeeds(line int, columns []*column, cells []string) (all []string, _ error) {
+	for cell := range cellsOf(cells, columns...) {
+		ids, err := r.splitNeeds(line, cell)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, ids...)
+	}
+	return all, nil
+}
+
 // splitNeeds reads a list of ids: JSON, or text with commas, semicolons or line breaks.
 func (r *reader) splitNeeds(line int, cell string) ([]string, error) {
 	var parts []string

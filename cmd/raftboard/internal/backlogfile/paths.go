@@ -10,9 +10,9 @@ import (
 // readPaths gives an item an attachment for each path in the columns of Options.AttachFrom, with the path as its name.
 // Commas separate nothing, because the names of files have them.
 func (r *reader) readPaths(item *boardpb.Item, cells []string) {
-	for _, c := range r.attach {
+	for cell := range cellsOf(cells, r.attach...) {
 		var paths []string
-		switch cell := c.in(cells); {
+		switch {
 		case cell == "", cell == "NaN": // a data frame writes an empty cell so
 		case r.file.Format == Lines: // with its white space, as in the value
 			paths = cells

@@ -27,8 +27,8 @@ type Options struct {
 	RowsFrom     string  // the path of the array inside a JSON object that holds the rows
 	Key          Template
 	PriorityFrom string      // a column
-	NeedsFrom    string      // a column
-	AfterFrom    string      // a column
+	NeedsFrom    []string    // columns
+	AfterFrom    []string    // columns
 	AssigneeFrom string      // a column
 	AttachFrom   []string    // columns
 	DoneIf       []Condition // a row that meets one of them becomes no item
@@ -74,12 +74,12 @@ type reader struct {
 	diskErr error // from reading one of them
 	record  []byte
 
-	names                                []string  // the columns of the current row
-	columns                              []*column // all of the following that are not nil
-	keyColumns                           []*column // one for each placeholder; nil for a built-in
-	priority, needs, after, assignee, id *column
-	attach                               []*column
-	doneIf                               []*doneTest
+	names                  []string  // the columns of the current row
+	columns                []*column // all of the following that are not nil
+	keyColumns             []*column // one for each placeholder; nil for a built-in
+	priority, assignee, id *column
+	needs, after, attach   []*column
+	doneIf                 []*doneTest
 
 	itemBytes                          int64
 	rowNumber                          int        // what {@row} stood for in the last row
@@ -213,8 +213,10 @@ func newReader(opts Options, lim limits) *reader {
 			r.keyColumns[i] = r.use(p.name)
 		}
 	}
-	if opts.NeedsFrom != "" || opts.AfterFrom != "" {
-		if len(r.columns) == 1 {
+	keyHasOneColumn := len(r.columns) == 1
+	r.needs, r.after = r.useLists(opts.NeedsFrom), r.useLists(opts.AfterFrom)
+	if len(r.needs)+len(r.after) > 0 {
+		if keyHasOneColumn {
 			r.id = r.columns[0]
 		} else {
 			r.id = r.use("id")
@@ -227,13 +229,12 @@ func newReader(opts Options, lim limits) *reader {
 		}
 		return r.use(name)
 	}
-	r.needs, r.after = useIfNamed(opts.NeedsFrom), useIfNamed(opts.AfterFrom)
 	r.priority, r.assignee = useIfNamed(opts.PriorityFrom), useIfNamed(opts.AssigneeFrom)
 	for _, name := range opts.AttachFrom {
-		r.attach = append(r.attach, r.use(name))
+		r.attach = append(r.attach, r.useList(name))
 	}
 	for _, c := range opts.DoneIf {
-		r.doneIf = append(r.doneIf, &doneTest{cell: r.use(c.column), values: c.values})
+		r.doneIf = append(r.doneIf, &doneTest{cell: r.useList(c.column), values: c.values})
 	}
 	return r
 }
@@ -302,10 +303,10 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 
 // readSteering reads the cells that say when an item can be claimed, and by whom.
 func (r *reader) readSteering(line int, item *boardpb.Item, cells []string) (err error) {
-	if item.Needs, err = r.splitNeeds(line, r.needs.in(cells)); err != nil {
+	if item.Needs, err = r.readNeeds(line, r.needs, cells); err != nil {
 		return err
 	}
-	if item.After, err = r.splitNeeds(line, r.after.in(cells)); err != nil {
+	if item.After, err = r.readNeeds(line, r.after, cells); err != nil {
 		return err
 	}
 	if item.Assignee, err = r.readAssignee(line, r.assignee.in(cells)); err != nil {

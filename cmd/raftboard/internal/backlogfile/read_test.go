@@ -93,7 +93,7 @@ func (e example) read(t testing.TB) (*File, error) {
 }
 
 func goodFiles() []example {
-	needs, table := Options{NeedsFrom: "after"}, Options{Format: CSV}
+	needs, table := Options{NeedsFrom: []string{"after"}}, Options{Format: CSV}
 	const spans = " | quoted cells span several lines (1, the first in line 2); if each line is a row and quotes are ordinary text, add --quoting none"
 	return []example{
 		{text: "", want: ""},
@@ -142,9 +142,9 @@ func goodFiles() []example {
 		{text: "id;after\na;b, x/y,\nb;['q']\n", opts: needs,
 			want: `2 c/a {"id":"a","after":"b, x/y,"} [c/b x/y] | 3 c/b {"id":"b","after":"['q']"} [c/q]`},
 		{text: "id,after,for\na,b,ann\n", want: `2 c/a {"id":"a","after":"b","for":"ann"}`},
-		{text: "id,n,then\na,b,\"p-*; x/**, b\"\nb,,\n", opts: Options{NeedsFrom: "n", AfterFrom: "then"},
+		{text: "id,n,then\na,b,\"p-*; x/**, b\"\nb,,\n", opts: Options{NeedsFrom: []string{"n"}, AfterFrom: []string{"then"}},
 			want: `2 c/a {"id":"a","n":"b","then":"p-*; x/**, b"} [c/b] after [c/p-* x/** c/b] | 3 c/b {"id":"b","n":"","then":""}`},
-		{text: `{"id":8,"then":[7,"c/*"]}` + "\n" + `{"id":7,"then":null}`, key: "c/{@row}", opts: Options{AfterFrom: "then"},
+		{text: `{"id":8,"then":[7,"c/*"]}` + "\n" + `{"id":7,"then":null}`, key: "c/{@row}", opts: Options{AfterFrom: []string{"then"}},
 			want: `1 c/1 {"id":8,"then":[7,"c/*"]} after [c/2 c/*] | 2 c/2 {"id":7,"then":null}`},
 		{text: "id,who\na,nan\nb,NaN\nc, @Bo\n", opts: Options{AssigneeFrom: "who"},
 			want: `2 c/a {"id":"a","who":"nan"} for nan | 3 c/b {"id":"b","who":"NaN"} | 4 c/c {"id":"c","who":" @Bo"} for bo | ` +
@@ -195,7 +195,7 @@ func TestRowsBecomeItems(t *testing.T) {
 }
 
 func badFiles() []example {
-	needs := Options{NeedsFrom: "after"}
+	needs := Options{NeedsFrom: []string{"after"}}
 	return []example{
 		{text: "id\na\n\na\n", want: "line 4: the key c/a is also the key of line 2"},
 		{text: "id\na b\n", want: `line 2: "c/a b" is not a valid key`},
@@ -238,10 +238,10 @@ func badFiles() []example {
 		{text: "id,who\na,Ann Lee\n", opts: Options{AssigneeFrom: "who"}, want: `line 2: the row is for "Ann Lee", which is no name`},
 		{text: "id,who\na,José\n", opts: Options{AssigneeFrom: "who"}, want: `line 2: the row is for "José", which is no name: holds '\u00e9'`},
 		{text: "{\"id\":\u00a01}", want: "line 1: the text is not valid JSON: it has a no-break space"},
-		{text: "id,then\na,p-*\n", key: "c/{id:hash}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "p-*", but --key`},
-		{text: "then\np-*\n", key: "c/{@row}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "p-*", but --key`},
-		{text: "id,then\na,p *\n", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "c/p *", which is not a valid pattern`},
-		{text: "id,then\na,1\n", key: "c/{@row}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "1", but no row`},
+		{text: "id,then\na,p-*\n", key: "c/{id:hash}", opts: Options{AfterFrom: []string{"then"}}, want: `line 2: the row comes after "p-*", but --key`},
+		{text: "then\np-*\n", key: "c/{@row}", opts: Options{AfterFrom: []string{"then"}}, want: `line 2: the row comes after "p-*", but --key`},
+		{text: "id,then\na,p *\n", opts: Options{AfterFrom: []string{"then"}}, want: `line 2: the row comes after "c/p *", which is not a valid pattern`},
+		{text: "id,then\na,1\n", key: "c/{@row}", opts: Options{AfterFrom: []string{"then"}}, want: `line 2: the row comes after "1", but no row`},
 		{text: "id,after\na,p-*\n", opts: needs, want: `line 2: the row needs "c/p-*", which is not a valid key`},
 		{text: `{"id":1}`, opts: needs, want: `there is no column "after"`},
 		{text: "id,after\na,1\n", key: "c/{@row}", opts: needs, want: `line 2: the row needs "1", but no row`},
@@ -284,7 +284,7 @@ func TestMalformedTemplatesAreRefused(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	for _, e := range append(goodFiles(), badFiles()...) {
 		if len(e.text) < 1000 {
-			f.Add(e.text, uint8(0), e.key == "", e.opts.NeedsFrom != "")
+			f.Add(e.text, uint8(0), e.key == "", e.opts.NeedsFrom != nil)
 		}
 	}
 	f.Fuzz(func(t *testing.T, text string, format uint8, byID, needs bool) {
@@ -293,7 +293,7 @@ func FuzzRead(f *testing.F) {
 			e.key = "c/{@row}"
 		}
 		if needs {
-			e.opts.NeedsFrom = "after"
+			e.opts.NeedsFrom = []string{"after"}
 		}
 		file, err := e.read(t)
 		if err != nil {

@@ -110,7 +110,7 @@ func (r *reader) keyOf(line int, value []byte, cells []string) (string, error) {
 	for _, c := range r.keyColumns {
 		switch {
 		case c == nil:
-		case c.position < 0:
+		case len(c.positions) == 0:
 			return "", r.missingColumn(line, c)
 		case c.in(cells) == "":
 			return "", errorAt(line, "fill it in; or "+KeyHint, "the key needs the column %q, which is empty", c.name)

@@ -105,8 +105,8 @@ func TestMergesSteerEveryRowAndOnlyFlagsChangeValues(t *testing.T) {
 	}{
 		{"p1", down, Options{PriorityFrom: "x"}, a + " p1" + b + " p1 | a merged"},
 		{"p1", down, Options{AssigneeFrom: "x"}, a + " for p1" + b + " for p1 | a merged"},
-		{"c/z", down, Options{NeedsFrom: "x"}, b + " [c/z] | a merged"},
-		{"c/z", down, Options{AfterFrom: "x"}, b + " after [c/z] | a merged"},
+		{"c/z", down, Options{NeedsFrom: []string{"x"}}, b + " [c/z] | a merged"},
+		{"c/z", down, Options{AfterFrom: []string{"x"}}, b + " after [c/z] | a merged"},
 		{"p1", merged("A3", "B3"), Options{PriorityFrom: "x"}, b + " | only the first cell"},
 		{"", merged("B1", "B2"), Options{PriorityFrom: "x"}, `"x":""}` + b + " | a merged header"},
 		{"p1", down, Options{FillMerged: true}, a + ` | 3 c/2 {"id":"b","x":"p1"}$`},
@@ -122,5 +122,20 @@ func TestMergesSteerEveryRowAndOnlyFlagsChangeValues(t *testing.T) {
 	_, err := example{text: edited(t, "t", down), key: "c/{x}-{id}"}.read(t)
 	if fault, is := errors.AsType[*Error](err); !is || !strings.Contains(strings.Join(fault.Notes, ""), "--fill-merged") {
 		t.Errorf("a merged key: %#v", err)
+	}
+}
+
+func TestAUnitInANumberFormatMakesNoDate(t *testing.T) {
+	for want, codes := range map[string][]string{
+		"1234.5": {`#,##0.00 USD`, `CHF #,##0.00`, `Rs.0.00`, `0 days`, `0.0 mm`, `0.0 km/h`, `0 ms`, `0.0 "[m]"`, `0.0 [h]`, `General USD`, `Standard`,
+			`0 USD;-0 USD;- USD`, `0;-0;0;@ days`, `ID: 0`, `# ?/? yd`},
+		"1903-05-18 12:00:00": {`yyyy-mm-dd`, `yyyy-mm-ddThh:mm:ss.000Z`, `mm:ss.0`, `mm\:ss\.0`, `h:00`, `hh:mm UTC`, `d/m/yy;;0`, `[=0]0;d-mmm`, `[<1]"";d-mmm`},
+		"29628:00:00":         {`[h]:mm`, `[s].00`, `[mm]:ss.0`, `[h]`},
+	} {
+		for _, code := range codes {
+			if got := summary(example{text: edited(t, 1234.5, styled(excelize.Style{CustomNumFmt: &code}))}.read(t)); !strings.Contains(got, `"x":"`+want+`"`) {
+				t.Errorf("%s: %s", code, got)
+			}
+		}
 	}
 }

@@ -78,14 +78,44 @@ var elapsedCode = regexp.MustCompile(`\[(h+|m+|s+)\]`)
 // literalCode is a constant: it matches the parts of a number format that stand for no digit.
 var literalCode = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
 
+// digitCode is a constant: it matches the parts of a number format that show the cell as a number or as text.
+var digitCode = regexp.MustCompile(`[0#?@]|general|standard`)
+
+// clockCode is a constant: it matches what makes a format a date or time although it has zeros, as ss.000 and h:00 do.
+var clockCode = regexp.MustCompile(`yy|\b[dmhs]*(dd|hh|ss)[dmhs]*\b|\b[hm]+:[0ms]|\bs[.,]0`)
+
+// dateLetters returns the part of a format that spells a date or time, or "" for a number. Programs write units without
+// quotes, as in 0.00 USD, so letters alone prove nothing. The first section that shows an ordinary value decides.
+func dateLetters(code string) (letters string, elapsed bool) {
+	bare := literalCode.ReplaceAllStringFunc(strings.ToLower(code), func(literal string) string {
+		switch {
+		case literal[0] == '[' && elapsedCode.MatchString(literal):
+			elapsed = true
+			return strings.Trim(literal, "[]")
+		case strings.HasPrefix(literal, "[="):
+			return "="
+		}
+		return " "
+	})
+	for section := range strings.SplitSeq(bare, ";") {
+		switch {
+		case strings.Contains(section, "="): // it is for a single value
+		case digitCode.MatchString(section) && !clockCode.MatchString(section):
+			return "", false
+		case strings.ContainsAny(section, "ymdhs"):
+			return bare, elapsed
+		}
+	}
+	return "", false
+}
+
 // kindOf classifies a number format by its code, or without one by its id in ECMA-376.
 func kindOf(id int, code string) string {
-	code = strings.ToLower(code)
-	letters := literalCode.ReplaceAllString(code, "")
+	letters, elapsed := dateLetters(code)
 	hasTime := strings.ContainsAny(letters, "hs")
 	among := func(first, last int) bool { return code == "" && first <= id && id <= last }
 	switch {
-	case among(46, 46), elapsedCode.MatchString(code):
+	case among(46, 46), elapsed:
 		return kindDuration
 	case among(22, 22), hasTime && strings.ContainsAny(letters, "yd"):
 		return kindDateTime

@@ -73,8 +73,11 @@ type sheetLayout struct {
 func (s *sheetLayout) begin(line int, header []string) {
 	s.header, s.headerLine, s.steers, s.linkNames = header, line, make([]bool, len(header)), map[int]string{}
 	for _, c := range slices.Concat(s.r.columns, s.r.keyColumns) {
-		if c != nil && c.position >= 0 {
-			s.steers[c.position] = c != s.r.id && !slices.Contains(s.r.keyColumns, c)
+		if c == nil {
+			continue
+		}
+		for _, i := range c.positions {
+			s.steers[i] = c != s.r.id && !slices.Contains(s.r.keyColumns, c)
 		}
 	}
 	s.links.begin(len(header))
