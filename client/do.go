@@ -75,6 +75,7 @@ const (
 // node; unknown goes out again under the same identity; without an identity an unknown
 // outcome is returned at once. The command must not be changed afterwards.
 func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	fitReasons(cmd)
 	identity := cmd.IdempotencyKey != "" || (cmd.Loop != "" && cmd.Seq != 0)
 	ans, err := c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0,
 		omitValues: ctx.Value(omitValuesKey) == cmd})

@@ -182,7 +182,7 @@ func (l *Lease) RetryAfter() time.Duration {
 	return RetryAfterAttempts(l.Attempts())
 }
 
-// Fail gives the item back with a reason, claimable again after retryAfter.
+// Fail gives the item back with a reason, claimable again after retryAfter. The board keeps the first 512 bytes of the reason.
 func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error) {
 	op := &boardpb.Fail{Key: l.id.key, Generation: l.id.generation, Reason: l.loop.c.secrets().Mask(reason), RetryAfterMs: wholeMillis(retryAfter)}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
@@ -192,7 +192,7 @@ func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duratio
 //
 // Deprecated: Use [Lease.GiveBack], which does not use up an attempt, or [Lease.Fail] if the attempt should count.
 func (l *Lease) Release(ctx context.Context) (*boardpb.Result, error) {
-	op := &boardpb.Release{Key: l.id.key, Generation: l.id.generation}
+	op := &boardpb.Release{Key: l.id.key, Generation: l.id.generation, IgnoreClaimLimit: l.lastTry.Load()}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 }
 

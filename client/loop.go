@@ -3,11 +3,13 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/workerlimit"
 )
 
 // Loop is one running activity of this principal on one board: what holds leases and
@@ -148,8 +150,8 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 // go what the command was granted.
 func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (ans answer, _ error) {
 	cmd.Loop = l.id
-	if err := l.liftWorkerLimit(ctx, cmd); err != nil {
-		return answer{}, err
+	if slices.ContainsFunc(workerlimit.Counted(cmd), l.ignoresClaimLimit) {
+		return l.submitPastClaimLimit(ctx, work, cmd)
 	}
 	if waitOf(cmd) > 0 {
 		ans, err := l.await(ctx, cmd, true, nil)

@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
-	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
@@ -60,30 +62,56 @@ func (w *worker) isLast(lease *Lease) bool {
 	return w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
 }
 
-// liftWorkerLimit keeps a worker's limit from parking an item that cmd releases. It ignores a refusal: either the
-// lease has ended, which cmd will hear, or the cluster is below feature level 3, where no lease has a limit.
-func (l *Loop) liftWorkerLimit(ctx context.Context, cmd *boardpb.Command) error {
-	for _, ref := range workerlimit.Released(cmd) {
-		if lease := l.onLastTry(ref); lease != nil {
-			lift := workerlimit.Lift(ref, time.Duration(lease.duration.Load()).Milliseconds())
-			lift.Loop = l.id
-			if _, err := l.b.submitKeyed(WithIdempotencyKey(ctx, ""), lift); err != nil {
-				return err
+// ignoresClaimLimit tells whether the limit of the claim must not park the item of a release.
+func (l *Loop) ignoresClaimLimit(op *boardpb.Release) bool {
+	return op.IgnoreClaimLimit || l.onLastTry(op)
+}
+
+// submitPastClaimLimit is submit for a command with such a release.
+func (l *Loop) submitPastClaimLimit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+	marked := proto.CloneOf(cmd)
+	for _, op := range workerlimit.Counted(marked) {
+		op.IgnoreClaimLimit = l.ignoresClaimLimit(op)
+	}
+	plain := proto.CloneOf(marked)
+	ans, err := l.submitAlone(ctx, work, marked)
+	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
+		return ans, err
+	}
+	for _, op := range workerlimit.Counted(plain) {
+		if op.IgnoreClaimLimit {
+			if err := l.liftClaimLimit(ctx, op); err != nil {
+				return answer{}, err
 			}
+			op.IgnoreClaimLimit = false
 		}
+	}
+	return l.submitAlone(ctx, work, plain)
+}
+
+// liftClaimLimit prepares a release below feature level 5. It ignores a refusal, such as that of a lost lease, which the release will hear too.
+func (l *Loop) liftClaimLimit(ctx context.Context, op *boardpb.Release) error {
+	got, _, err := l.b.Get(ctx, op.Key, ReadOptions{})
+	if held := got.GetLease(); held.GetMaxAttempts() > 0 && held.Attempts >= held.MaxAttempts {
+		lift := workerlimit.Lift(&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}, held.DurationMs)
+		lift.Loop = l.id
+		_, err = l.b.submitKeyed(WithIdempotencyKey(ctx, ""), lift)
+	}
+	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrReadTimeout) || errors.Is(err, ErrLimitRequests) {
+		return err
 	}
 	return nil
 }
 
-func (l *Loop) onLastTry(ref *boardpb.LeaseRef) *Lease {
+func (l *Loop) onLastTry(op *boardpb.Release) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for lease := range l.leases {
-		if lease.lastTry.Load() && lease.Key() == ref.Key && lease.Generation() == ref.Generation {
-			return lease
+		if lease.lastTry.Load() && lease.Key() == op.Key && lease.Generation() == op.Generation {
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 // warnAfter is the failed attempt at which a worker says that it has no limit.

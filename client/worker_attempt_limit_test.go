@@ -203,7 +203,7 @@ func TestAPanicThatLeavesWorkAbortsTheOtherSlots(t *testing.T) {
 }
 
 func TestAWorkersLimitParksForAFailureAndNotForARelease(t *testing.T) {
-	for _, level := range []uint32{2, 3, 4} {
+	for _, level := range []uint32{2, 3, 4, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a")
 			_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, func(ctx context.Context, l *client.Lease) (client.Done, error) {

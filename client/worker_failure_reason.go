@@ -25,6 +25,23 @@ func cutText(text string, bytes int) string {
 	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
 }
 
+// fitReasons makes the reasons of a command's failures ones that the board takes. A program passes on whatever error it
+// met, and a refusal of that text would leave the item held.
+func fitReasons(cmd *boardpb.Command) {
+	fit := func(op *boardpb.Fail) {
+		if reason := cutText(strings.ReplaceAll(op.GetReason(), "\x00", ""), maxReason); reason != op.GetReason() {
+			op.Reason = reason
+		}
+	}
+	fit(cmd.GetFail())
+	for _, op := range cmd.GetTxn().GetOps() {
+		fit(op.GetFail())
+	}
+	for _, step := range cmd.GetWorkBatch().GetSteps() {
+		fit(step.GetFail())
+	}
+}
+
 // wordsOf is the text of an error for the board. Of a huge one it keeps both ends, because wrapping puts the root cause last.
 func (c *Client) wordsOf(err error) string {
 	text := c.safeText(err.Error())

@@ -70,9 +70,10 @@ type (
 		TimeLimitMS int64  `json:"time_limit_ms"`
 	}
 	txnRelease struct {
-		Key          string `json:"key"`
-		Generation   uint64 `json:"generation"`
-		RetryAfterMS int64  `json:"retry_after_ms"`
+		Key              string `json:"key"`
+		Generation       uint64 `json:"generation"`
+		RetryAfterMS     int64  `json:"retry_after_ms"`
+		IgnoreClaimLimit bool   `json:"ignore_claim_limit"`
 	}
 	txnComplete struct {
 		Key         string          `json:"key"`
@@ -196,7 +197,8 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 			TimeLimitMs: c.TimeLimitMS}}, n+1
 	}
 	if l := o.Release; l != nil {
-		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation, RetryAfterMs: l.RetryAfterMS}}, n+1
+		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation, RetryAfterMs: l.RetryAfterMS,
+			IgnoreClaimLimit: l.IgnoreClaimLimit && l.RetryAfterMS == 0}}, n+1
 	}
 	if c := o.Complete; c != nil {
 		out.Op, n = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,

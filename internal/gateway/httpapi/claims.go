@@ -202,7 +202,7 @@ type (
 		lastReport
 	}
 	failure struct {
-		Reason     string `json:"reason" doc:"The next claimant is told this."`
+		Reason     string `json:"reason" doc:"The next claimant is told this. The first 512 bytes are kept."`
 		RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
 		Park       bool   `json:"park" doc:"Take the item out of the queue until somebody retries it."`
 		lastReport
@@ -274,10 +274,15 @@ func failClaim(q *request, in *struct {
 func releaseClaim(q *request, in *struct {
 	onClaim
 	release
+	IgnoreClaimLimit bool `json:"ignore_claim_limit" doc:"Count this attempt, but do not park the item for the claim's max_attempts. That of the namespace still applies."`
 }) (jsonform.Object, error) {
 	return in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		if in.RetryAfter != 0 {
 			return q.loops.Postpone(q.ctx, who, h, in.RetryAfter)
+		}
+		if in.IgnoreClaimLimit && !in.Refund {
+			op := &boardpb.Release{Key: h.Key, Generation: h.Generation, IgnoreClaimLimit: true}
+			return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 		}
 		return q.loops.Release(q.ctx, who, h, in.Refund)
 	})

@@ -291,3 +291,35 @@ func TestTheReleasedPythonClientNeitherWaitsForACancelledItemNorMissesIt(t *test
 			want(`{"code":"wrong_state","message":"~cancelled"}`)
 	})
 }
+
+func TestAReleaseCanIgnoreTheLimitOfItsClaim(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.post("a")
+		const claim = `{"key":"claims/a","max_attempts":1}`
+		release := c.call(200, "POST /claims", claim).leaseRoute("release")
+		c.call(200, release, `{"ignore_claim_limit":true}`, "Idempotency-Key: k")
+		c.call(200, release, `{"ignore_claim_limit":true}`, "Idempotency-Key: k").want(`{"replayed":true}`)
+		c.call(200, c.call(200, "POST /claims", claim).want(`{"attempt":2}`).leaseRoute("release"), `{}`)
+		c.call(200, "GET /claims?status=parked", "").want(`{"claims":[{"key":"claims/a"}]}`)
+	})
+}
+
+func TestALongReasonIsCutAndEndsTheAttempt(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.post("a")
+		reason := `"reason":"\u0000` + strings.Repeat("€", 300) + `"`
+		claim := func() *reply { return c.call(200, "POST /claims", `{"key":"claims/a"}`) }
+		wantCut := func() {
+			t.Helper()
+			c.call(200, "GET /claims?status=ready", "").want(`{"claims":[{"reason":"` + strings.Repeat("€", 170) + `"}]}`)
+		}
+		c.call(200, claim().leaseRoute("fail"), `{`+reason+`}`)
+		wantCut()
+		c.call(200, "POST /txn?lease="+claim().text("lease"), `{"ops":[{"fail":{"key":"claims/a","generation":2,`+reason+`}}]}`)
+		wantCut()
+		c.call(200, "POST /claims/batch", `{"items":[{"lease":"`+claim().text("lease")+`","fail":{`+reason+`}}]}`)
+		wantCut()
+	})
+}

@@ -6,18 +6,18 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Released lists the leases that a command releases without a refund.
-func Released(cmd *boardpb.Command) (leases []*boardpb.LeaseRef) {
+// Counted lists the releases of a command that count as attempts.
+func Counted(cmd *boardpb.Command) (releases []*boardpb.Release) {
 	add := func(r *boardpb.Release) {
 		if r != nil && !r.Refund && r.RetryAfterMs == 0 {
-			leases = append(leases, &boardpb.LeaseRef{Key: r.Key, Generation: r.Generation})
+			releases = append(releases, r)
 		}
 	}
 	add(cmd.GetRelease())
 	for _, op := range cmd.GetTxn().GetOps() {
 		add(op.GetRelease())
 	}
-	return leases
+	return releases
 }
 
 // Lift renews a lease with a limit that no item reaches; 0 would keep the old one. The guard keeps the claim from

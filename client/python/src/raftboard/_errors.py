@@ -107,3 +107,13 @@ def needs_new_node(release: str = "0.3.0", feature: str = "feature level 3") -> 
             raise
         message = f"this call needs {feature}, and the node is older: {error.message}"
         raise Error.make("not_active", message, f"upgrade every node to {release} or later") from error
+
+
+@contextmanager
+def unless_node_lacks(field: str) -> Iterator[None]:
+    """Go on behind the block if an older node refuses a field. In a txn, such a node names it only in the message."""
+    try:
+        yield
+    except Error as error:
+        if error.code != "bad_request" or field not in error.message:
+            raise

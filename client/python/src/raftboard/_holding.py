@@ -12,11 +12,11 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node, unless_node_lacks
 from ._journal import Journal
 from ._origin import writes_for
 from ._presence import Slot
-from ._records import Object, encode, millis
+from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, get, post
 from ._workspace import Workspace
@@ -222,9 +222,7 @@ class Hold:
         self.over.set()
 
     async def lift_worker_limit(self) -> None:
-        """Prepare a release. The board applies a claim's limit to that too, but a worker's is for failures only."""
-        if not self.worker_limit:
-            return
+        """Prepare a release at a node before 0.5.0, which lacks ignore_claim_limit."""
         claim = {"key": self.name, "ttl_ms": self.grant["ttl_ms"], "max_attempts": NO_ATTEMPT_LIMIT}
         # The handle guards the txn, so the claim cannot take the item anew.
         request = replace(post("txn", ops=[{"claim": claim}]), query={"lease": self.grant["lease"]})
@@ -276,6 +274,20 @@ def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     return writes_for(hold.name, hold.session.config.board, hold.session.incarnation)
 
 
+async def _send_past_limits(session: Session, txn: Request, released: Sequence[Hold]) -> Object:
+    """Keep the limit of a worker, which is for failures only, from parking the items that a txn releases."""
+    if released:
+        body, keys = decode(txn.body), [hold.name for hold in released]
+        for op in body["ops"]:
+            if isinstance(op, dict) and isinstance(op.get("release"), dict) and op["release"].get("key") in keys:
+                op["release"]["ignore_claim_limit"] = True
+        with unless_node_lacks("ignore_claim_limit"):
+            return await session.send(replace(txn, body=encode(body)))
+        for hold in released:
+            await hold.lift_worker_limit()
+    return await session.send(txn)
+
+
 async def send_txn(session: Session, request: Request, ops: Sequence[Object]) -> Object:
     """Send a txn, and note which of this client's leases it ends."""
     endings = [
@@ -287,13 +299,11 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         if isinstance(lease.get("key"), str) and isinstance(lease.get("generation"), int)
         if (hold := holds_of(session).get((lease["key"], lease["generation"])))
     ]
-    for hold, how in endings:
-        if how == "given_back":
-            await hold.lift_worker_limit()
+    limited = [hold for hold, how in endings if how == "given_back" and hold.worker_limit]
     for hold, _ in endings:
         hold.ending = True
     try:
-        answer = await session.send(request)
+        answer = await _send_past_limits(session, request, limited)
     finally:
         for hold, _ in endings:
             hold.ending = False

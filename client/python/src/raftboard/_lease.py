@@ -12,7 +12,7 @@ from ._block import AsyncBlock, lock_block
 from ._config import File
 from ._disk import Attach
 from ._engine import Runner, engine
-from ._errors import Error, Gone, LeaseLost, needs_new_node
+from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
 from ._holding import Hold, failure_reason, release_later, retry_delay
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
@@ -281,7 +281,9 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if retry_after is not None:
             with needs_new_node():
                 return await self._finish(release_later(self.handle, retry_after), "postponed")
-        if not refund:
+        if self._held.worker_limit and not refund:
+            with unless_node_lacks("ignore_claim_limit"):
+                return await self._finish(post(f"claims/{self.handle}/release", ignore_claim_limit=True), "given_back")
             await self._run(self._held.lift_worker_limit())
         return await self._finish(post(f"claims/{self.handle}/release", refund=refund), "given_back")
 

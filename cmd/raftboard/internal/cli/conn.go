@@ -249,9 +249,7 @@ func (rem *Remote) Apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Re
 	}
 	send := b.Do
 	if rem.g.Loop != "" {
-		if err := rem.liftWorkerLimit(ctx, b, cmd); err != nil {
-			return nil, err
-		}
+		rem.ignoreWorkerLimit(cmd)
 		send = b.AttachLoop(rem.g.Loop).Do
 	}
 	return Settled(send(ctx, cmd))

@@ -363,7 +363,7 @@ raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
 				Generation: lease.Of(key), Reason: a.g.Mask(reason), RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
 		}})
 	lease.Declare(c.Flags())
-	c.Flags().StringVar(&reason, "reason", "", "tell whoever claims the item next why it failed")
+	c.Flags().StringVar(&reason, "reason", "", "tell whoever claims the item next why it failed; the first 512 bytes are kept")
 	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "keep the item from being claimed for this long (default: it is ready at once)")
 	c.Flags().BoolVar(&park, "park", false, "take the item out of the queue until it is retried")
 	c.ValidArgsFunction = a.completer.Claims
