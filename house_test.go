@@ -106,7 +106,7 @@ func mayImport() map[string][]string {
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts"},
-		"node":                     {"fsm", "internal/system/platform"},
+		"node":                     {"fsm", "internal/system/platform", "internal/errors/notready"},
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
 		"transport":                {"fsm", "node", "transport/pb"},

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -286,7 +285,7 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 		if res.Code == boardpb.Code_CODE_RESET {
 			b.wasReset()
 		}
-		if res.Field == "query" && strings.Contains(res.Message, "no query this server knows") {
+		if res.Field == "query" && req.Query != nil {
 			res.Code, res.Message = boardpb.Code_CODE_NOT_ACTIVE, "this node is older than the client and does not know this query"
 			res.Hint = "upgrade the nodes, or use an older client"
 		}

@@ -77,8 +77,9 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 				delay = time.Duration(delayMs) * time.Millisecond
 				until = until.Add(delay)
 			}
+			pause := backoff(n, shortestTry, time.Second/2)
 			// A try that the deadline cuts short would turn "not done" into "unknown".
-			if (req.repeat || !uncertain) && time.Until(until) > time.Second && c.rest(ctx, backoff(n, shortestTry, time.Second/2)) == nil {
+			if (req.repeat || !uncertain) && time.Until(until) > time.Second && inprocess.MayPause(ctx, pause) && c.rest(ctx, pause) == nil {
 				left = time.Until(until)
 				continue
 			}

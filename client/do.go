@@ -305,6 +305,12 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (ans a
 		}
 		return answer{}, refusedAll, refused
 	}
+	if refused, is := errors.AsType[*Error](err); is && (refused.Result.Field == boardpb.FieldMajority || refused.Result.Field == boardpb.FieldReplay) {
+		// The node could not check the session's credential, so it has read none of its calls.
+		leader := leaderIn(refused.cause)
+		e.c.routes.failed(e, failedBusy, errors.New(refused.Result.Message), leader)
+		return answer{result: refused.Result, led: leader != nil, wait: e.pause(refused.Result, leader)}, notDone, err
+	}
 	switch {
 	case ctx.Err() != nil, errors.Is(err, errSucceeded): // the router knows of the latter
 	case errors.Is(err, errTryOver) && sent && e.abandonSilent(s):

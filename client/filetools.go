@@ -75,10 +75,15 @@ func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, 
 		r, err = box.w.ViewFile(ctx, in.Path, in.ViewRange...)
 	}
 	// The board takes no range for a directory, and a model needs one to continue a long listing.
-	if refused, is := errors.AsType[*Error](err); is && strings.Contains(refused.Result.Message, "a directory has no lines") {
+	if refused, is := errors.AsType[*Error](err); is && refusesRangeOfDirectory(refused.Result, in.ViewRange) {
 		return box.w.ViewFile(WithIdempotencyKey(ctx, stepkey.Next(stringFrom(ctx, identityKey))), in.Path)
 	}
 	return r, err
+}
+
+// refusesRangeOfDirectory rules out the other refusals of a range: it is malformed, or Got is a line beyond the end of a file.
+func refusesRangeOfDirectory(r *boardpb.Result, lines []int64) bool {
+	return r.Field == "view_range" && r.Got == 0 && len(lines) == 2 && lines[0] >= 1 && (lines[1] == -1 || lines[1] >= lines[0])
 }
 
 // belowLevelOfField reports that the cluster refuses a field of a higher feature level, or did when the first try arrived.

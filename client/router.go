@@ -275,6 +275,15 @@ func (r *router) causes() (said, step string) {
 	return strings.Join(parts, "; "), ""
 }
 
+func (r *router) failures() (all []error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, ep := range r.all {
+		all = append(all, ep.health.cause)
+	}
+	return all
+}
+
 func (r *router) close() error {
 	r.mu.Lock()
 	r.closed = true

@@ -21,7 +21,9 @@ type NotDone struct {
 	RetryAfter time.Duration // 0: the caller's own backoff
 	Cause      error         // what the library or the context said, for errors.Is; may be nil
 
-	wording *boardpb.Wording // Hint as data, if it names an action
+	wording    *boardpb.Wording // Hint as data, if it names an action
+	field      string           // as in the Result, like the next two
+	got, limit uint64
 }
 
 func notDoneWith(why string, cause error, next *boardpb.Wording) *NotDone {
@@ -37,6 +39,7 @@ func (e *NotDone) Result() *boardpb.Result {
 	return &boardpb.Result{
 		Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_NO,
 		Message: e.Why, Hint: e.Hint, HintWording: e.wording, RetryAfterMs: e.RetryAfter.Milliseconds(),
+		Field: e.field, Got: e.got, Limit: e.limit,
 	}
 }
 

@@ -89,6 +89,22 @@ func (t *roundTrips) votersHeard() (count int) {
 	return count
 }
 
+// votersMissing counts the voters, and those of them whose last ping has failed or is late.
+func (t *roundTrips) votersMissing(members []raft.Server) (voters, missing int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range members {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		if l := t.links[s.ID]; l != nil && (l.failures > 0 || l.out && min(time.Since(l.began), time.Since(l.answered)) > pingOverdue/2) {
+			missing++
+		}
+	}
+	return voters, missing
+}
+
 // all returns Status.RoundTrips.
 func (t *roundTrips) all() map[string]time.Duration {
 	t.mu.Lock()

@@ -121,6 +121,10 @@ func (n *Node) mayPropose() error {
 // notLeading tells who might lead instead.
 func (n *Node) notLeading() *NotDone {
 	id, term := n.Leader()
+	if outage := n.Outage(); outage != nil && (id == "" || id == n.cfg.ID) {
+		outage.Term = term
+		return outage
+	}
 	e := &NotDone{Why: "no leader is known", LeaderID: id, Term: term}
 	switch id {
 	case "":

@@ -25,6 +25,8 @@ type watchedFSM struct {
 	n   *Node
 	end atomic.Pointer[snapshotEnd] // of the newest restore
 
+	work atomic.Int64 // the nanoseconds that applying has taken since the start
+
 	storedTerm uint64 // at the start; this process leads, and so proposes, only in later terms
 	replaying  bool   // no entry that is being applied is of a later term, so nobody here waits for its answer
 
@@ -57,12 +59,13 @@ func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	defer w.n.marker.advance()
 	w.replaying = len(logs) > 0 && logs[len(logs)-1].Term <= w.storedTerm
-	if w.n.cfg.Applied == nil {
-		return w.FSM.ApplyBatch(logs)
-	}
 	began := time.Now()
 	answers := w.FSM.ApplyBatch(logs)
-	w.n.cfg.Applied(time.Since(began), answers)
+	took := time.Since(began)
+	w.work.Add(int64(took))
+	if w.n.cfg.Applied != nil {
+		w.n.cfg.Applied(took, answers)
+	}
 	return answers
 }
 

@@ -1,11 +1,12 @@
 package node
 
 import (
-	"fmt"
 	"io"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"raftboard/internal/errors/notready"
 )
 
 // arrivingSnapshot counts the bytes of a leader's snapshot, which can take minutes over a thin link.
@@ -36,5 +37,5 @@ func (a *arrivingSnapshot) unfinished() error {
 	if a == nil || a.ended.Load() {
 		return nil
 	}
-	return fmt.Errorf("catching up: received %d %% of a snapshot of %.1f MiB", 100*a.read.Load()/a.size, float64(a.size)/bytesPerMiB)
+	return notready.ReceivingSnapshot.Errorf("catching up: received %d %% of a snapshot of %.1f MiB", 100*a.read.Load()/a.size, float64(a.size)/bytesPerMiB)
 }

@@ -18,6 +18,41 @@ const (
 	manyThresholds = 64       // times the threshold are enough entries, however small they are
 )
 
+// Few and small entries can still take long to replay, as batches of items do. So a snapshot is also due when applying
+// them has taken about ten times as long as writing it will.
+const (
+	leastWork   = 250 * time.Millisecond
+	workPerByte = 100 * time.Nanosecond // of the state as it is now
+	lull        = time.Second           // in which a node that applies for less than lullWork counts as idle
+	lullWork    = lull / 100
+)
+
+func savesWork(work time.Duration, stateBytes uint64) bool {
+	return work >= max(leastWork, time.Duration(stateBytes)*workPerByte)
+}
+
+func (n *Node) workApplied() time.Duration { return time.Duration(n.restores.work.Load()) }
+
+// awaitSnapshotLook waits for one to two intervals, so that nodes do not write their snapshots at one time. It returns
+// earlier when a burst of work has ended, because a snapshot then delays nobody. It is false if the node stops.
+func (n *Node) awaitSnapshotLook() bool {
+	regular := time.After(n.cfg.SnapshotInterval + rand.N(n.cfg.SnapshotInterval))
+	for busy := false; ; {
+		before := n.workApplied()
+		select {
+		case <-n.stop:
+			return false
+		case <-regular:
+			return true
+		case <-time.After(lull):
+		}
+		wasBusy := busy
+		if busy = n.workApplied()-before >= lullWork; wasBusy && !busy {
+			return true
+		}
+	}
+}
+
 // trailingBytes bounds what stays in the log behind a snapshot, for nodes that lag (RAFT P15): as a number
 // of entries alone it could be gigabytes, since an entry may hold a megabyte.
 const trailingBytes = 1 << 30
@@ -45,33 +80,27 @@ func (g logGrowth) due(threshold uint64, size int64) bool {
 	}
 }
 
-// snapshotLoop takes snapshots. Each look comes after one to two intervals, so that nodes do not
-// write theirs at one time.
+// snapshotLoop takes snapshots.
 func (n *Node) snapshotLoop() {
 	var newest, from uint64 // the index of the newest snapshot, and how many bytes the log had then
-	for {
-		interval := n.cfg.SnapshotInterval
-		select {
-		case <-n.stop:
-			return
-		case <-time.After(interval + rand.N(interval)):
-		}
+	var saved time.Duration // the work that was applied by then
+	for n.awaitSnapshotLook() {
 		size := int64(0)
 		metas, err := n.cuts.snaps.List()
 		if err != nil {
 			continue // the guard has said so
 		}
-		bytes := n.cuts.bytes.Load()
+		bytes, work := n.cuts.bytes.Load(), n.workApplied()
 		if len(metas) > 0 {
 			size = metas[0].Size
 			if newest != metas[0].Index && newest > 0 { // an operator asked for one, or the leader sent it
-				from = bytes
+				from, saved = bytes, work
 			}
 			newest = metas[0].Index
 		}
 		last := n.raft.LastIndex()
 		grown := logGrowth{entries: last - min(newest, last), bytes: bytes - from}
-		if !grown.due(n.cfg.SnapshotThreshold, size) {
+		if grown.entries == 0 || !grown.due(n.cfg.SnapshotThreshold, size) && !savesWork(work-saved, n.fsm.View().StateBytes()) {
 			continue
 		}
 		if trail := n.raft.ReloadableConfig(); trail.TrailingLogs != grown.behind(n.cfg.TrailingLogs) {
@@ -88,7 +117,7 @@ func (n *Node) snapshotLoop() {
 			continue
 		}
 		if metas, err = n.cuts.snaps.List(); err == nil && len(metas) > 0 {
-			newest, from = metas[0].Index, bytes
+			newest, from, saved = metas[0].Index, bytes, work
 		}
 	}
 }

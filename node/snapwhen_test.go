@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -78,6 +79,18 @@ func TestWhatStaysBehindASnapshotIsBoundedInEntriesAndInBytes(t *testing.T) {
 	} {
 		if got := test.grown.behind(10240); got != test.want {
 			t.Errorf("%s: %d entries stay, want %d", test.what, got, test.want)
+		}
+	}
+}
+
+func TestASnapshotFollowsTheWorkThatARestartWouldRepeat(t *testing.T) {
+	for _, c := range []struct {
+		work  time.Duration
+		bytes uint64
+		due   bool
+	}{{4 * time.Second, 279, true}, {10 * time.Millisecond, 279, false}, {4 * time.Second, 1 << 30, false}, {2 * time.Minute, 1 << 30, true}} {
+		if got := savesWork(c.work, c.bytes); got != c.due {
+			t.Errorf("after %v of work on %d bytes, due is %v", c.work, c.bytes, got)
 		}
 	}
 }

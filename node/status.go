@@ -3,10 +3,11 @@ package node
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftboard/internal/errors/notready"
 )
 
 // Status is what a node says of itself.
@@ -25,6 +26,7 @@ type Status struct {
 	Contacts          map[string]Contact // of the other members; on the leader only
 	Note              error              // why it is not ready; nil when it is
 	Warning           string             // what an operator should know although the node works
+	LostWrites        bool               // Warning is about writes that it lacks, and not about a damaged snapshot
 	Uptime            time.Duration
 	// OldestLog is the age of the oldest entry of the log; -1: not known. It should be several
 	// times what it takes to send a snapshot and to restore it, or a follower that needs one
@@ -64,7 +66,8 @@ func (n *Node) Status() Status {
 	}
 	s.LastRestore, s.SlowestStore = n.restores.restoreTook(), time.Duration(n.sentinel.stall.worst.Load())
 	s.SnapshotsSent = n.transport.sent.Load()
-	s.Warning = cmp.Or(n.lostWritesWarning(), n.snapshotWarning(s.SnapshotIndex))
+	lost := n.lostWritesWarning()
+	s.Warning, s.LostWrites = cmp.Or(lost, n.snapshotWarning(s.SnapshotIndex)), lost != ""
 	s.RoundTrips = n.transport.trips.all()
 	n.statusMembers(&s)
 	return s
@@ -135,7 +138,7 @@ func (n *Node) statusMembers(s *Status) {
 // catchUpSlack is how many entries a follower may be behind and still count as ready.
 const catchUpSlack = 2048
 
-// Ready says why this node should not be given work, or nil.
+// Ready says why this node should not be given work, or nil. Nodes before 0.5.0 decide by the first words of the reason.
 func (n *Node) Ready() error {
 	if err := n.Failure(); err != nil {
 		return err
@@ -149,9 +152,12 @@ func (n *Node) Ready() error {
 	if low := n.space.low.Load(); low != nil {
 		return *low
 	}
+	if applied, goal, replays := n.replay(); replays {
+		return notready.Replaying.Errorf("catching up: it replays its log, and is at entry %d of %d", applied, goal)
+	}
 	if n.raft.State() == raft.Leader {
 		if _, ready := n.readyTerm(); !ready {
-			return errors.New("elected, and its leadership is not open yet")
+			return notready.AwaitsLeader.Errorf("elected, and its leadership is not open yet")
 		}
 		return nil
 	}
@@ -160,19 +166,22 @@ func (n *Node) Ready() error {
 	}
 	switch id, _ := n.Leader(); {
 	case len(n.servers()) == 0 && id != "":
-		return errors.New("catching up: it has no entry yet")
+		return notready.CatchingUp.Errorf("catching up: it has no entry yet")
 	case len(n.servers()) == 0:
-		return errors.New("not a member of a cluster yet")
+		return notready.AwaitsLeader.Errorf("not a member of a cluster yet")
 	case id == "":
-		return errors.New(cmp.Or(n.lostWritesWarning(), "no leader is known")) // the others may have stopped for that reason
+		if lost := n.lostWritesWarning(); lost != "" { // the others may have stopped for that reason
+			return notready.LostWrites.Errorf("%s", lost)
+		}
+		return notready.AwaitsLeader.Errorf("no leader is known")
 	case n.raft.LastContact().IsZero() || n.raft.CommitIndex() == 0: // a heartbeat carries no commit index
-		return errors.New("catching up: no word from the leader yet") // RAFT P30
+		return notready.CatchingUp.Errorf("catching up: no word from the leader yet") // RAFT P30
 	}
 	if !n.caught.Load() {
-		return fmt.Errorf("catching up: entry %d is applied, and the leader's are not", n.fsm.Applied())
+		return notready.BehindLeader.Errorf("catching up: entry %d is applied, and the leader's are not", n.fsm.Applied())
 	}
 	if applied, commit := n.fsm.Applied(), n.raft.CommitIndex(); applied+catchUpSlack < commit {
-		return fmt.Errorf("catching up: entry %d of %d", applied, commit)
+		return notready.CatchingUp.Errorf("catching up: entry %d of %d", applied, commit)
 	}
 	return nil
 }

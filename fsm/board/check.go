@@ -89,7 +89,7 @@ func checkOpen(o *boardpb.LoopOpen) *boardpb.Result {
 	}
 	if pattern := o.Process.GetPattern(); pattern != "" { // in the words of the claim that would follow
 		if _, why := state.ParsePattern(pattern); why != "" {
-			return bad("pattern", "pattern %+q: %s", clip(pattern), why)
+			return badPattern(pattern, why)
 		}
 	}
 	if why := state.CheckProcess(o.Process); why != "" {
@@ -178,10 +178,22 @@ func guardKey(g *boardpb.Guard) (string, bool) {
 
 func checkKey(key string) *boardpb.Result {
 	if why := state.CheckKey(key); why != "" {
-		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_KEY, Field: "key", MalformedKey: strings.ToValidUTF8(clip(key), ""), Message: fmt.Sprintf("key %+q: %s", clip(key), why),
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_KEY, Field: "key", MalformedKey: malformed(key), Message: fmt.Sprintf("key %+q: %s", clip(key), why),
 			Hint: "a key is 1 to 8 segments of A-Z a-z 0-9 . _ - joined by /"}
 	}
 	return nil
+}
+
+// malformed escapes a refused key or pattern for Result.MalformedKey, since it may have any bytes.
+func malformed(text string) string {
+	quoted := fmt.Sprintf("%+q", clip(text))
+	return quoted[1 : len(quoted)-1]
+}
+
+func badPattern(pattern, why string) *boardpb.Result {
+	r := bad("pattern", "pattern %+q: %s", clip(pattern), why)
+	r.MalformedKey = malformed(pattern)
+	return r
 }
 
 // checkSummary: a summary is one line, which whoever lists keys can show as one.

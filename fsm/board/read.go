@@ -148,7 +148,9 @@ func ListUnder(b *state.Board, prefix string, limit uint32, after string) (items
 		return List(b, "**", limit, after)
 	}
 	if why := state.CheckKey(key); why != "" {
-		return nil, "", bad("prefix", "%+q %s", clip(prefix), why)
+		refused := bad("prefix", "%+q %s", clip(prefix), why)
+		refused.MalformedKey = malformed(prefix)
+		return nil, "", refused
 	}
 	below, why := state.ParsePattern(key + "/**")
 	none := why != "" || len(b.Schema().Meets(below)) == 0 // no key can be below it
@@ -402,7 +404,7 @@ func readPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
 func parsePattern(field, text string) (state.Pattern, *boardpb.Result) {
 	p, why := state.ParsePattern(text)
 	if why != "" {
-		return p, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field,
+		return p, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, MalformedKey: malformed(text),
 			Message: fmt.Sprintf("pattern %+q: %s", clip(text), why),
 			Hint:    `a pattern is a key in which "*" stands for any run inside a segment and "**", last, for any segments`}
 	}

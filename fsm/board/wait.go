@@ -29,7 +29,7 @@ var (
 		reach:      func(o *boardpb.ClaimNext) Reach { return reachKeys(o.Pattern) },
 		checkWith: func(c *boardpb.Command, o *boardpb.ClaimNext) *boardpb.Result {
 			if _, why := state.ParsePattern(o.Pattern); why != "" {
-				return bad("pattern", "pattern %+q: %s", o.Pattern, why)
+				return badPattern(o.Pattern, why)
 			}
 			return firstBad(checkDuration("duration_ms", o.DurationMs), checkWait(c, o.WaitMs, state.MaxWaitMs), checkConfirm(o.ConfirmMs, o.WaitMs),
 				checkTimeLimit(o.TimeLimitMs))

@@ -25,7 +25,7 @@ func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Resu
 	p, why := x.ClaimPattern(o.Pattern)
 	switch {
 	case why != "":
-		return p, bad("pattern", "pattern %+q: %s", clip(o.Pattern), why)
+		return p, badPattern(o.Pattern, why)
 	case o.WaitMs != 0 || o.ConfirmMs != 0 || o.After != 0:
 		return p, bad("next", "the claim of a completion takes only a pattern and a duration")
 	}

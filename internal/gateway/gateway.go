@@ -3,7 +3,9 @@ package gateway
 import (
 	"cmp"
 	"net/http"
+	"strconv"
 	"strings"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/caller"
@@ -50,6 +52,15 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodGet && r.URL.Path == "/ca.crt" && r.ContentLength == 0 {
 		g.serveAuthorities(w)
 		return
+	}
+	if text := r.Header.Get(inprocess.LeaderWaitHeader); text != "" {
+		ms, err := strconv.ParseUint(text, 10, 32)
+		if err != nil {
+			refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: inprocess.LeaderWaitHeader,
+				Message: "the header " + inprocess.LeaderWaitHeader + " is not a number of milliseconds", Hint: "send a whole number such as 1000, or leave it out"})
+			return
+		}
+		r = r.WithContext(inprocess.WithLeaderWait(r.Context(), time.Duration(ms)*time.Millisecond))
 	}
 	who, refused := g.authenticate(r)
 	if refused != nil {

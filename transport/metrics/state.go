@@ -97,6 +97,9 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	o.gauge("raftboard_clock_seconds", "This node's wall clock, in seconds since 1970.", float64(now.Node.Wall().UnixMilli())/1000)
 	o.raft(now.Node.Status(), now.NameOf)
 	o.gauge("raftboard_raft_recent_elections", "Leaders that were elected in the last hour.", float64(now.RecentElections))
+	if now.Node.Unapplied() > 0 { // the boards would look emptier than they are
+		return
+	}
 	view := now.Node.View()
 	o.gauge("raftboard_memory_used_bytes", "What all boards count against the memory budget.", float64(view.MemoryUsed()))
 	if view.Cluster().Level >= fsmstate.Level3 {

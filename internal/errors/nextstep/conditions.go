@@ -54,7 +54,7 @@ func ofPlainKey(r refusal) bool {
 func ofLoop(r refusal) bool { return r.Loop != "" && r.Key == "" }
 
 func ofBoard(r refusal) bool {
-	return r.Key == "" && (strings.HasPrefix(r.Field, "board ") || strings.HasPrefix(r.Message, "board "))
+	return r.Key == "" && RefusesBoard(r.Result)
 }
 
 func inTxn(r refusal) bool { return r.FailedGuard != nil || r.FailedOp != nil }
@@ -63,8 +63,7 @@ func heldByCaller(r refusal) bool { return r.Caller != "" && r.Holder == r.Calle
 
 func heldByAnother(r refusal) bool { return r.Caller != "" && r.Holder != "" && r.Holder != r.Caller }
 
-// namesPattern reads the message, because the refusal of a malformed key has no Key.
-func namesPattern(r refusal) bool { return strings.Contains(r.Message, "*") }
+func namesPattern(r refusal) bool { return strings.Contains(MalformedKey(r.Result), "*") }
 
 // mayDeclare is false if the board is known to have no namespace that begins with prefix.
 func (c Call) mayDeclare(prefix string) bool {

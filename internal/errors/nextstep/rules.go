@@ -300,6 +300,9 @@ var rules = []rule{
 
 	// The cluster.
 	{after: "unavailable", when: field("tls"), step: "ask_operator", tool: askUser},
+	// A node that gives only its own count of the voters may be the one that is cut off.
+	{after: "unavailable", when: both(field(boardpb.FieldMajority), func(r refusal) bool { return r.Limit > 0 && r.Proposed == boardpb.Proposed_PROPOSED_NO }),
+		step: "retry", tool: waitAWhile},
 	{after: "unavailable", when: field(boardpb.FieldMajority), step: "ask_operator", tool: askUser},
 	{when: func(r refusal) bool { return r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }, step: "check_outcome",
 		shell: "it may have been done: look before you repeat it; {status} shows how the cluster is",

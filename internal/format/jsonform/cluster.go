@@ -40,6 +40,8 @@ func Status(s *wirepb.StatusResponse) Object {
 	}
 	o.Add("nodes", nodes)
 	o.Add("boards", boards)
+	o.AddSet("unapplied_entries", s.GetUnappliedEntries())
+	o.AddSet("no_majority", s.GetNoMajority())
 	o.Add("leaderships", terms)
 	o.Add("recent_elections", s.GetRecentElections())
 	o.Add("warnings", append([]string{}, s.GetWarnings()...))

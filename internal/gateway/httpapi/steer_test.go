@@ -301,7 +301,7 @@ func TestAReleaseCanIgnoreTheLimitOfItsClaim(t *testing.T) {
 		c.call(200, release, `{"ignore_claim_limit":true}`, "Idempotency-Key: k")
 		c.call(200, release, `{"ignore_claim_limit":true}`, "Idempotency-Key: k").want(`{"replayed":true}`)
 		c.call(200, c.call(200, "POST /claims", claim).want(`{"attempt":2}`).leaseRoute("release"), `{}`)
-		c.call(200, "GET /claims?status=parked", "").want(`{"claims":[{"key":"claims/a"}]}`)
+		c.call(200, "GET /claims?state=parked", "").want(`{"claims":[{"key":"claims/a"}]}`)
 	})
 }
 
@@ -319,7 +319,7 @@ func TestALongReasonIsCutAndEndsTheAttempt(t *testing.T) {
 		wantCut()
 		c.call(200, "POST /txn?lease="+claim().text("lease"), `{"ops":[{"fail":{"key":"claims/a","generation":2,`+reason+`}}]}`)
 		wantCut()
-		c.call(200, "POST /claims/batch", `{"items":[{"lease":"`+claim().text("lease")+`","fail":{`+reason+`}}]}`)
+		c.call(200, "POST /claims/finish", `{"items":[{"lease":"`+claim().text("lease")+`","fail":{`+reason+`}}]}`)
 		wantCut()
 	})
 }

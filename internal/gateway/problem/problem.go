@@ -70,9 +70,11 @@ func titled(status int, members jsonform.Object) jsonform.Object {
 func reworded(call nextstep.Call, r *boardpb.Result) (*boardpb.Result, string) {
 	r = proto.CloneOf(r)
 	step := nextstep.Of(call, r)
+	// The board refuses a duration without a hint. The gateway gives one when it refuses that name itself.
+	outOfRange := r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "duration_ms" && r.Hint == ""
 	r.Hint = step.HTTP()
-	if rest, outOfRange := strings.CutPrefix(r.Message, "duration_ms: "); outOfRange { // every request calls it ttl_ms
-		r.Field, r.Message, r.Hint = "ttl_ms", "ttl_ms: "+rest, "leave it out for the default"
+	if outOfRange { // every request calls it ttl_ms
+		r.Field, r.Message, r.Hint = "ttl_ms", strings.Replace(r.Message, r.Field, "ttl_ms", 1), "leave it out for the default"
 	}
 	return r, step.Name
 }

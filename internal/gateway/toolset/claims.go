@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
@@ -95,7 +96,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 // limitedToKeys recognizes the one refusal that a narrower pattern avoids. A credential for other boards has the same code and field.
 func limitedToKeys(err error) bool {
 	e, is := errors.AsType[*client.Error](err)
-	return is && e.Result.Code == boardpb.Code_CODE_FORBIDDEN && e.Result.Field == "scope" && !strings.Contains(e.Result.Message, "does not reach board ")
+	return is && e.Result.Code == boardpb.Code_CODE_FORBIDDEN && e.Result.Field == "scope" && !nextstep.RefusesBoard(e.Result)
 }
 
 func describeCounts(queue *wirepb.QueueAnswer) string {

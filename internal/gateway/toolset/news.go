@@ -44,8 +44,8 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 		seen = &client.Observation{Outcome: "timeout", Text: "timeout: nothing else has come. To go on waiting, call " + name + " again"}
 	}
 	// A model would think that its time ran out. The outcome stays the first word, because programs read it there.
-	if rest, is := strings.CutPrefix(seen.Text, "timeout: "); is && newsCame(callCtx) {
-		seen.Text = "timeout: news ended the wait early; " + rest
+	if seen.Outcome == "timeout" && newsCame(callCtx) {
+		seen.Text = strings.Replace(seen.Text, "timeout: ", "timeout: news ended the wait early; ", 1)
 	}
 	if seen.Outcome != "ok" || newsCame(callCtx) { // the cause may be newer than the early read
 		early = noEarlyNews

@@ -319,6 +319,7 @@ type Cluster = {
   can_lose: number;
   recent_elections: number;
   notes?: string[];
+  unapplied_entries?: number;
   term: number;
   level: number;
   leader?: { name: string };

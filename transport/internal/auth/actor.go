@@ -15,6 +15,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/network/inprocess"
 	"raftboard/internal/testing/planted"
 	"raftboard/node"
 	"raftboard/transport/certs"
@@ -135,8 +136,11 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 	}
 	c := findCaller(n.View(), token, cert)
 	if c == nil { // it may be younger than what this node has applied
-		view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: newsWait})
+		view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: timeForNews(ctx, n)})
 		if err != nil {
+			if outage := n.Outage(); outage != nil {
+				return nil, refusal.ResultOf(outage)
+			}
 			if why := s.Member.Ready(); why != nil { // such as how far it has caught up
 				err = fmt.Errorf("%w (%w)", err, why)
 			}
@@ -154,6 +158,18 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 	}
 	Known(ctx)
 	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)
+}
+
+// timeForNews leaves time for a refusal to reach the caller. A stream does not tell how long its first call waits.
+func timeForNews(ctx context.Context, n *node.Node) time.Duration {
+	wait := newsWait
+	if n.Unapplied() > 0 || n.Outage() != nil {
+		wait /= 4
+	}
+	if until, bounded := ctx.Deadline(); bounded {
+		wait = min(wait, max(time.Until(until)*3/4, time.Millisecond))
+	}
+	return inprocess.LeaderWait(ctx, wait)
 }
 
 // findCaller is the credential of a token, or of a certificate, as a View has it.

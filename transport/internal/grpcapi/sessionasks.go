@@ -80,7 +80,7 @@ func (c *session) refuseAsk(id uint64, cmd *boardpb.Command, r *boardpb.Result) 
 func (c *session) askGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, read := c.Service, request.GetRead()
 	if read.GetGet() == nil || read.Consistency > wirepb.Consistency_CONSISTENCY_LINEARIZABLE || s.Hooks.AfterRead != nil ||
-		c.Member.Node.Load() == nil {
+		c.Member.Node.Load() == nil || c.Member.Node.Load().Outage() != nil { // a read that times out here would not hear the cause
 		return false
 	}
 	refused := s.Enter()

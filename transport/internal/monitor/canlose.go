@@ -89,9 +89,8 @@ func survives(works [][]bool, lost []bool, first, more, majority int) bool {
 // helps tells whether a node could acknowledge the next write. Every node is unready for a moment after a start or an
 // election, which does not count against it.
 func (q quorum) helps(n *wirepb.NodeState) bool {
-	noted := func(prefix string) bool { return strings.HasPrefix(n.Note, prefix) }
-	return answeringVoter(n) && !q.lags(n) && !noted(receivingNote) &&
-		(n.Ready || noted(catchingUpNote) || noted("no leader") || noted("elected") || noted("not a member"))
+	return answeringVoter(n) && !q.lags(n) && n.Condition != receivingSnapshot &&
+		(n.Ready || isBehind(n.Condition) || n.Condition == awaitsLeader)
 }
 
 func answeringVoter(n *wirepb.NodeState) bool {
@@ -144,7 +143,7 @@ func (q quorum) tooFar(leader, follower *wirepb.NodeState) bool {
 // warnings gives the reasons for a low canLose that the nodes' own notes do not show.
 func (q quorum) warnings() (warnings []string) {
 	voters := slices.DeleteFunc(slices.Clone(q.nodes), func(n *wirepb.NodeState) bool {
-		return !answeringVoter(n) || strings.HasPrefix(n.Note, catchingUpNote) // what such a node receives holds up the pings
+		return !answeringVoter(n) || isBehind(n.Condition) // what such a node receives holds up the pings
 	})
 	for _, n := range voters {
 		var cutOff []string

@@ -4,17 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
-)
-
-// The notes of a node that is behind begin like this. Only their text crosses the wire.
-const (
-	catchingUpNote = "catching up"
-	replayingNote  = catchingUpNote + ": entry"
-	receivingNote  = catchingUpNote + ": received"
 )
 
 // farBehind is how many committed entries a voter may lack and still count as a help to the next commit.
@@ -23,7 +15,7 @@ const farBehind = 2048
 // CatchingUp tells whether a node waits for the log, and not for a majority.
 func CatchingUp(n *node.Node) bool {
 	s := n.Status()
-	return s.Note != nil && (s.LastLog == 0 || strings.HasPrefix(s.Note.Error(), catchingUpNote))
+	return s.Note != nil && (s.LastLog == 0 || isBehind(conditionFor(s.Note)))
 }
 
 // askMembers returns the state of every member, and the number of voters.
@@ -61,8 +53,8 @@ func newestCommit(nodes []*wirepb.NodeState) (commit uint64) {
 func noteProgress(nodes []*wirepb.NodeState) {
 	goal := newestCommit(nodes)
 	for _, n := range nodes {
-		if strings.HasPrefix(n.Note, replayingNote) && strings.HasSuffix(n.Note, "are not") && n.Applied < goal {
-			n.Note = fmt.Sprintf("%s %d of %d (%d %%)", replayingNote, n.Applied, goal, 100*n.Applied/goal)
+		if n.Condition == behindLeader && !n.ToldToStop && n.Applied < goal {
+			n.Note = fmt.Sprintf("catching up: entry %d of %d (%d %%)", n.Applied, goal, 100*n.Applied/goal)
 		}
 	}
 }

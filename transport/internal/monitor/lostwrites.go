@@ -1,16 +1,13 @@
 package monitor
 
 import (
-	"strings"
-
-	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
 // lostWritesWarnings repeats what a leader, present or past, says of members that stopped rather than give up committed entries.
 func lostWritesWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
-		if strings.HasPrefix(n.Note, node.LostWritesNote) {
+		if n.Condition == lostWrites {
 			warnings = append(warnings, "node "+n.Name+" "+n.Note)
 		}
 	}

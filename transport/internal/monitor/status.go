@@ -1,8 +1,8 @@
 package monitor
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -103,9 +103,14 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 		answer.Warnings = append(answer.Warnings, s.Member.NoMember().Message)
 		return answer
 	}
+	answer.UnappliedEntries = n.Unapplied()
 	view := n.View()
-	answer.Cluster, answer.Boards = query.ShownCluster(view, actor), query.BoardRows(view, actor)
-	answer.Memory = query.MemoryBudget(view)
+	if answer.Cluster = query.ShownCluster(view, actor); answer.UnappliedEntries == 0 {
+		answer.Boards, answer.Memory = query.BoardRows(view, actor), query.MemoryBudget(view)
+	} else {
+		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the boards are not shown, because node %s has yet to replay its log up to entry %d; "+
+			"it does that as soon as there is a leader", s.Member.Self.Name, view.Applied()+answer.UnappliedEntries))
+	}
 	answer.RecentElections = recentElections(view.Cluster(), n.Wall())
 	own := n.Status()
 	voters := len(own.Voters)
@@ -138,7 +143,7 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	reachable, troubled, fed := 0, 0, false
 	for _, n := range answer.Nodes {
 		if n.Id == answer.NodeId { // what a leader sends may fill a thin link, so that the others' answers come too late
-			fed = strings.HasPrefix(n.Note, catchingUpNote)
+			fed = isBehind(n.Condition)
 		}
 		if answeringVoter(n) {
 			reachable++
@@ -147,7 +152,7 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 			troubled++
 		}
 	}
-	if !local && !fed && voters > 0 && reachable <= voters/2 {
+	if answer.NoMajority = !local && !fed && voters > 0 && reachable <= voters/2; answer.NoMajority {
 		answer.Warnings = append(answer.Warnings,
 			"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
 	}
@@ -187,6 +192,7 @@ func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
 	asked := s.wall()
 	state, err := s.Links.State(ctx, id)
 	if err == nil {
+		readOlderNote(state)
 		state.ClockAheadMs = clockAhead(asked, s.wall(), state.WallMs)
 		return state
 	}
@@ -227,7 +233,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		state.CertificateWarning = s.Wire.Warning()
 	}
 	if err := s.Member.Ready(); err != nil {
-		state.Note = err.Error()
+		state.Condition, state.Note = conditionFor(err), err.Error()
 	} else {
 		state.Ready = true
 	}
@@ -237,10 +243,10 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 	}
 	own, view := n.Status(), n.View()
 	state.Role, state.Suffrage = own.Role, own.Suffrage
-	if state.Note == "" {
-		state.Note = cmp.Or(own.Warning, s.surplusNote(own))
+	if state.Ready {
+		state.Condition, state.Note = s.remark(own)
 	}
-	state.Note = s.withStopNote(state.Note)
+	state.Note, state.ToldToStop = s.withStopNote(state.Note), s.toldToStop.Load()
 	state.Term, state.Applied, state.Commit = own.Term, own.Applied, own.Commit
 	state.LastLog, state.FirstLog, state.SnapshotIndex = own.LastLog, own.FirstLog, own.SnapshotIndex
 	if own.LastContact >= 0 {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// toldToStopNote ends the note of a node that waits in AwaitSpare, so that the others do not count on its vote.
+	// toldToStopNote ends the note of a node that waits in AwaitSpare, so that nodes before 0.5.0 do not count on its vote.
 	toldToStopNote = "was told to stop"
 
 	spareEvery = 500 * time.Millisecond
@@ -82,12 +82,12 @@ func needOf(self *wirepb.NodeState, others []*wirepb.NodeState, hasLeader bool) 
 			continue
 		}
 		answering++
-		if toldToStop(n) {
+		if n.ToldToStop {
 			stopping++
 		}
 		switch {
 		case !n.Ready:
-		case !toldToStop(n):
+		case !n.ToldToStop:
 			staying++
 		case !self.Ready || n.Name < self.Name: // without an order, two nodes would wait for each other
 			stoppingLater++
@@ -104,8 +104,6 @@ func needOf(self *wirepb.NodeState, others []*wirepb.NodeState, hasLeader bool) 
 	return needed
 }
 
-func toldToStop(n *wirepb.NodeState) bool { return strings.HasSuffix(n.Note, toldToStopNote) }
-
 // withStopNote adds to this node's note that it was told to stop, if it was.
 func (s *Monitor) withStopNote(note string) string {
 	if !s.toldToStop.Load() {
@@ -117,7 +115,7 @@ func (s *Monitor) withStopNote(note string) string {
 // stopWarnings names the nodes that wait in AwaitSpare.
 func stopWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
-		if n.Ready && toldToStop(n) {
+		if n.Ready && n.ToldToStop {
 			warnings = append(warnings, "node "+n.Name+" "+toldToStopNote+", and waits until the cluster can do without its vote: "+
 				"repair the voters that are not ready, or add a third voter if there are only two")
 		}

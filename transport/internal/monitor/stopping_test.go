@@ -38,7 +38,7 @@ func TestWhenTheClusterNeedsANodeThatWasToldToStop(t *testing.T) {
 				n.Role = "unreachable"
 			}
 			if strings.HasSuffix(word, "told") {
-				n.Note = toldToStopNote
+				n.ToldToStop = true
 			}
 			if word[0] == '*' {
 				self = n

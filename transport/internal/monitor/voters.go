@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"fmt"
-	"strings"
 
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
@@ -14,10 +13,8 @@ func (s *Monitor) surplusNote(own node.Status) string {
 	if expected == 0 || own.Suffrage != "voter" || len(own.Voters) <= expected {
 		return ""
 	}
-	return fmt.Sprintf("%s%d, but is one of %d voters", surplusPrefix, expected, len(own.Voters))
+	return fmt.Sprintf("joined with --bootstrap-expect %d, but is one of %d voters", expected, len(own.Voters))
 }
-
-const surplusPrefix = "joined with --bootstrap-expect "
 
 func SurplusHint(name string) string {
 	return "if that is a mistake, run `raftboard node remove " + name + "`; otherwise start it without --bootstrap-expect"
@@ -29,7 +26,7 @@ func voterWarnings(voters int, nodes []*wirepb.NodeState) (warnings []string) {
 		warnings = append(warnings, "the cluster has only 2 voters and stops if either fails: start a third node with --join, or promote a non-voter")
 	}
 	for _, n := range nodes {
-		if strings.HasPrefix(n.Note, surplusPrefix) {
+		if n.Condition == surplusVoter {
 			warnings = append(warnings, fmt.Sprintf("node %s %s: %s", n.Name, n.Note, SurplusHint(n.Name)))
 		}
 	}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -35,7 +33,7 @@ func capWarnings(boards []*wirepb.BoardRow) (warnings []string) {
 // snapshotWarnings names the nodes that found a damaged snapshot when they started.
 func snapshotWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
-		if strings.HasPrefix(n.Note, node.SkippedSnapshotNote) {
+		if n.Condition == skippedSnapshot {
 			warnings = append(warnings, "node "+n.Name+" "+n.Note)
 		}
 	}
@@ -49,7 +47,7 @@ const firstContactMs = 10_000
 func raftPortWarnings(leader *wirepb.Leader, nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
 		if leader != nil && n.Id != leader.NodeId && n.Role == "follower" && n.LastLog == 0 && n.LastContactMs < 0 && n.UptimeMs > firstContactMs &&
-			!strings.HasPrefix(n.Note, catchingUpNote) {
+			!isBehind(n.Condition) {
 			warnings = append(warnings, fmt.Sprintf("node %s has not heard from the leader: check that the other nodes can reach its Raft port, %s", n.Name, n.RaftAddr))
 		}
 	}

@@ -108,7 +108,7 @@ func readsExecutions(request *wirepb.ReadRequest) bool {
 func BoardOf(view *state.View, name, incarnation string) (*state.Board, *boardpb.Result) {
 	b := view.Board(name)
 	if b == nil {
-		return nil, hint.Set(refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q does not exist", refusal.Clip(name, 64)), ""),
+		return nil, hint.Set(refusal.NoBoard(name, "does not exist", ""),
 			hint.New("{board-list} shows those that do"))
 	}
 	if incarnation != "" && b.Incarnation() != incarnation {

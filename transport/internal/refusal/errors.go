@@ -137,6 +137,14 @@ func BadField(field, message, hint string) *boardpb.Result {
 	return r
 }
 
+// NoBoard makes a not_found for a whole board. what says what is the matter with it.
+func NoBoard(name, what, hint string) *boardpb.Result {
+	name = strings.ToValidUTF8(Clip(name, 64), "")
+	r := New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q %s", name, what), hint)
+	r.RefusedBoard = name
+	return r
+}
+
 // NewerCaller refuses what may mean more than this server would do.
 func NewerCaller(where string) *boardpb.Result {
 	return BadField(where, "the request has fields this server does not know: it is older than the caller", "upgrade the servers first")

@@ -56,7 +56,7 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 		return refused
 	}
 	if b.Implicit() {
-		return refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q holds nothing yet", b.Name()), "write to it first")
+		return refusal.NoBoard(b.Name(), "holds nothing yet", "write to it first")
 	}
 	backup, refused := backupFor(ctx, view, b)
 	if refused != nil {

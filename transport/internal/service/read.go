@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
+	"raftboard/internal/network/inprocess"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/query"
@@ -100,12 +101,23 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 // while there is time; it waits for a leader and a majority at most limits.UnavailableAfter.
 func (s *Service) View(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
 	began := time.Now()
-	want.Within = limits.UnavailableAfter // no context of its own: a read that passes at once needs no timer
+	want.Within = limits.UnavailableAfter                // no context of its own: a read that passes at once needs no timer
+	if want.Kind != node.Linearizable && want.Rev == 0 { // what the node had before its restart would look deleted
+		if err := n.Replaying(); err != nil {
+			return nil, refusal.ResultOf(err)
+		}
+	}
+	if wait := inprocess.LeaderWait(ctx, want.Within); wait < want.Within && n.Outage() != nil {
+		want.Within = wait
+	}
 	view, err := n.Read(ctx, want)
 	if want.Kind == node.Linearizable && err == nil {
 		s.metrics.Fenced(time.Since(began))
 	}
 	if err != nil {
+		if outage := n.Outage(); outage != nil && want.Kind == node.Linearizable && n.Failure() == nil {
+			err = outage
+		}
 		r := refusal.ResultOf(err)
 		r.Proposed = boardpb.Proposed_PROPOSED_NO // a read leaves nothing behind
 		return nil, r

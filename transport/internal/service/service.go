@@ -15,6 +15,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/network/inprocess"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/testing/planted"
 	"raftboard/node"
@@ -242,7 +243,7 @@ func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *board
 	for changed := s.leaderChanged(); refusal.WasNotDone(r); {
 		// A try that the end of the call cuts short would turn this definite answer into "unknown".
 		rest := pauseAfter(r)
-		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || ctx.Err() != nil {
+		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || ctx.Err() != nil || !inprocess.MayPause(ctx, rest) {
 			break
 		}
 		select {
@@ -286,6 +287,9 @@ func (s *Service) proposeOnce(ctx context.Context, c *boardpb.Command) (*boardpb
 	}
 	leader, term := n.Leader()
 	if leader == "" || leader == s.member.Self.Id {
+		if outage := n.Outage(); outage != nil {
+			return refusal.ResultOf(outage), nil
+		}
 		return refusal.NotDone("no leader is known: an election is under way, or this node cannot reach a majority",
 			"repeat it, also at another node"), nil
 	}

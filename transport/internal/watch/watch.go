@@ -374,7 +374,9 @@ func (w *watch) current() (*state.Board, *boardpb.Result) {
 	}
 	b := view.Board(w.name)
 	if b == nil {
-		return nil, w.cut(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q was deleted", w.name))
+		deleted := w.cut(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q was deleted", w.name))
+		deleted.RefusedBoard = w.name
+		return nil, deleted
 	}
 	if w.incarnation == "" {
 		w.incarnation = b.Incarnation() // the default board came to be with its first write

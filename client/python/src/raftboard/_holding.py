@@ -12,7 +12,16 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node, unless_node_lacks
+from ._errors import (
+    HALTS,
+    Error,
+    LeaseLost,
+    RateLimited,
+    Unavailable,
+    UnknownOutcome,
+    needs_new_node,
+    unless_node_lacks,
+)
 from ._journal import Journal
 from ._origin import writes_for
 from ._presence import Slot

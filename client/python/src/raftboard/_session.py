@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
 from ._endings import Endings
-from ._engine import PARTING_TIME, Coro, backoff, engine, linger, now
+from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
 from ._grants import announced_leases, restore_values
 from ._http import ClientRefused, Node
@@ -36,6 +36,7 @@ MAX_BODY_BYTES = 4 << 20
 LANES_PER_REQUEST = 256
 AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
 RENEST_TIME = 60.0
+WARN_EVERY = 60.0
 
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
@@ -107,6 +108,7 @@ class Session:
         self._rev = 0  # The highest that an answer has shown.
         self._went_back: Object | None = None
         self._has_loop = False
+        self._next_warning = 0.0
         self._parent_loop = ""
         self._nested_until = 0.0
         self._lanes: list[Lane] = []
@@ -217,6 +219,11 @@ class Session:
                 check_cluster(self.config.token_file, self.config.token_cluster)
                 self.token = token
 
+    def warn_of_outage(self, node: Node, cause: str) -> None:
+        if now() >= self._next_warning:
+            self._next_warning = now() + WARN_EVERY
+            log.warning("%s: %s; calls keep trying until their timeout", node.url.geturl(), cause)
+
     def move_on(self, failed: Node) -> None:
         failed.close_idle()
         failed.dialer.last_way = ""
@@ -320,6 +327,8 @@ class Call:
                 if code == "limit_requests":
                     pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
                 elif code in ("unavailable", "read_timeout", "slow_reader"):
+                    if rounds and answer.get("field") in ("majority", "replay"):  # No other node has done better.
+                        session.warn_of_outage(node, answer["message"])
                     session.move_on(node)
                 elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
                     without_store[node] = answer
@@ -351,6 +360,9 @@ class Call:
         except OSError:
             self._excuse(attempt)
             raise
+        # Only an answer that arrives before this try ends can show that nothing was done.
+        leader_wait = min(request.wait + patience * 0.6, 24 * 3600)
+        self.headers["Raftboard-Leader-Wait-Ms"] = str(round(leader_wait * 1000))
         self.unanswered += 1
         sent = now()
         try:

@@ -13,11 +13,16 @@ import (
 )
 
 // nodeRefusal marks a refusal whose hint is still the node's, which names fields instead of flags.
-type nodeRefusal struct{ *exitcode.Refused }
+type nodeRefusal struct {
+	*exitcode.Refused
+	fromClient error // which knows why a connection failed; may be nil
+}
 
 func (e nodeRefusal) Unwrap() error { return e.Refused }
 
-func RefusedByNode(r *boardpb.Result) error { return nodeRefusal{&exitcode.Refused{Result: r}} }
+func RefusedByNode(r *boardpb.Result) error {
+	return nodeRefusal{Refused: &exitcode.Refused{Result: r}}
+}
 
 // Settled makes an error of everything that is not ok.
 func Settled(r *boardpb.Result, err error) (*boardpb.Result, error) {
@@ -34,7 +39,7 @@ func Settled(r *boardpb.Result, err error) (*boardpb.Result, error) {
 func Refused(err error) error {
 	var e *client.Error
 	if errors.As(err, &e) && e.Result != nil && !errors.Is(err, context.Canceled) {
-		return RefusedByNode(e.Result)
+		return nodeRefusal{&exitcode.Refused{Result: e.Result}, e}
 	}
 	return err
 }

@@ -77,8 +77,8 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 		r.Message = "--gen 0 names no lease of " + r.Key + ", because generations begin at 1"
 		r.Hint = "give --gen the generation that you were granted, or leave --gen out to use that of --loop or run"
 	}
-	// Events show such keys, but only the commands for locks reach them. The refusal of a malformed key has no Key.
-	if step.Name == "correct_input" && strings.Contains(e.Result.Message, `"`+boardpb.LockPrefix) {
+	// Events show such keys, but only the commands for locks reach them.
+	if step.Name == "correct_input" && strings.HasPrefix(nextstep.MalformedKey(e.Result), boardpb.LockPrefix) {
 		e.Result.Hint = rep.Console.Hint("a lock on a path is no key: {locks PATH} shows it, {unlock PATH} ends it, and watch takes --kinds lock,unlock")
 	}
 	return step.Name

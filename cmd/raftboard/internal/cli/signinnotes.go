@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,6 +21,7 @@ func (rem *Remote) signInNote(err error) string {
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		r = e.Result
 	}
+	refusal, _ := errors.AsType[nodeRefusal](err)
 	unknown := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
 	p := g.login.profile
 	switch {
@@ -29,16 +31,16 @@ func (rem *Remote) signInNote(err error) string {
 		return ""
 	case g.login.withheld != "" && (unknown || r.GetField() == client.FieldTLS):
 		return g.login.withheld
-	case g.login.token && strings.Contains(r.GetMessage(), "unknown authority"):
+	case g.login.token && errors.As(refusal.fromClient, new(x509.UnknownAuthorityError)):
 		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login --profile %[1]s with a new string",
 			p.Name)
-	case p != nil && !g.login.endpoints && strings.Contains(r.GetMessage(), certs.ErrNoTLS.Error()):
+	case p != nil && !g.login.endpoints && errors.Is(refusal.fromClient, certs.ErrNoTLS):
 		return fmt.Sprintf("the profile %s made this command use TLS; for a cluster without it, give --profile none or export RAFTBOARD_PROFILE=none", p.Name)
 	case p != nil && r != nil && !unknown && r.Field != client.FieldTLS && verb == "status":
 		return fmt.Sprintf("this command used the profile %s; on a node's machine, raftboard status --data-dir DIR needs none, and no leader", p.Name)
 	case p != nil && !unknown:
 		return fmt.Sprintf("this command used the profile %s; raftboard profile show prints it, and --profile none goes without it", p.Name)
-	case !g.HasCredential() && (unknown || strings.Contains(r.GetMessage(), certs.ErrNeedsTLS.Error())):
+	case !g.HasCredential() && (unknown || errors.Is(refusal.fromClient, certs.ErrNeedsTLS)):
 		note := "the short way in is raftboard login, with the string that an operator gets from raftboard invite NAME"
 		if rem.takesDataDir() {
 			note += "; on a node's machine, --data-dir DIR needs no login"

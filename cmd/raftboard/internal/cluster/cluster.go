@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/system/release"
@@ -93,6 +95,9 @@ func (a *app) checkStatus(s *wirepb.StatusResponse, err error) error {
 	switch {
 	case err != nil:
 		level, text = 3, err.Error()
+		if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetField() == boardpb.FieldMajority {
+			level = 2
+		}
 	case s.GetLeader().GetNodeId() == "":
 		level, text = 2, "no leader"
 	case s.GetHealth() != "healthy" || len(s.GetWarnings()) > 0:
@@ -101,7 +106,8 @@ func (a *app) checkStatus(s *wirepb.StatusResponse, err error) error {
 			text = s.GetHealth() + ": " + text
 		}
 		// A leader stays in office for some seconds after it has lost its majority, but it cannot write.
-		if slices.ContainsFunc(s.GetWarnings(), func(w string) bool { return strings.HasPrefix(w, "this node reaches no majority") }) {
+		olderNodeSays := func(warning string) bool { return strings.HasPrefix(warning, "this node reaches no majority") }
+		if s.GetNoMajority() || slices.ContainsFunc(s.GetWarnings(), olderNodeSays) {
 			level = 2
 		}
 	default:
@@ -164,7 +170,7 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	if line := backupsLine(s); line != "" {
 		_, _ = fmt.Fprintln(w, line)
 	}
-	if line := storeLine(s); line != "" {
+	if line := storeLine(s); line != "" && s.GetUnappliedEntries() == 0 {
 		_, _ = fmt.Fprintln(w, line)
 	}
 	for _, line := range networkLines(s) {
@@ -235,6 +241,9 @@ func nodeTable(nodes []*wirepb.NodeState, leader string) *render.Table {
 		lag, contact, applied, size, log, free, oldest, restore, slowest := "", "", "", "", "", "", "", "", ""
 		if n.GetRole() != "unreachable" { // else nothing of it is known
 			lag, applied, size = cli.Num(newest-n.GetApplied()), cli.Num(n.GetApplied()), render.Bytes(n.GetStateBytes())
+			if n.GetStateBytes() == 0 && !n.GetReady() { // its data may be in the log that it has yet to apply
+				size = ""
+			}
 			log, free = render.Bytes(n.GetLogBytes()), render.Bytes(n.GetDiskFreeBytes())
 			slowest = render.Duration(n.GetSlowestStoreMs())
 		}

@@ -43,7 +43,7 @@ type workDisplay struct {
 	logged    string // the counts that the log got last
 	loggedAt  time.Time
 	warnedAt  map[boardpb.Code]time.Time
-	explained map[string]bool // the reasons for waiting that were given
+	explained map[string]bool // the reasons for waiting that were given, and whether each was a pause
 }
 
 // say prints one message.
@@ -172,13 +172,13 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	if d.explained == nil {
 		d.explained = map[string]bool{}
 	}
+	paused := map[string]bool{}
 	once := func(reason, text string) {
-		if !d.explained[reason] {
-			d.explained[reason] = true
+		if _, said := d.explained[reason]; !said {
+			d.explained[reason] = paused[reason]
 			d.draw(render.Safe(text)+"\n", d.status)
 		}
 	}
-	paused := map[string]bool{}
 	for _, row := range p.Queue.GetRules() {
 		rule, cause := row.GetRule(), row.GetHoldsBack()
 		text := "waiting: " + cli.HeldBackText(cause, rule.GetPattern())
@@ -191,7 +191,7 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 			once(text, text+d.a.console.Hint("; {queue-list} shows it"))
 		}
 	}
-	maps.DeleteFunc(d.explained, func(reason string, _ bool) bool { return strings.HasSuffix(reason, " is paused") && !paused[reason] })
+	maps.DeleteFunc(d.explained, func(reason string, wasPause bool) bool { return wasPause && !paused[reason] })
 	// A last step is blocked for as long as the queue is open, so it does not count as something to do.
 	if n := p.Queue.GetCounts(); d.untilEmpty && p.Queue.GetOpen() && p.Running == 0 && p.Left() <= n.GetBlocked() {
 		once("open", d.a.console.OpenText(p.Queue))

@@ -95,7 +95,7 @@ export function ClusterScreen() {
         ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
       ]),
     )}
-    ${storeCard(nodes)}
+    ${!cluster.unapplied_entries && storeCard(nodes)}
     ${
       nodes.length > 1 &&
       card(

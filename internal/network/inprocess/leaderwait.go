@@ -1,0 +1,28 @@
+package inprocess
+
+import (
+	"context"
+	"time"
+)
+
+// LeaderWaitHeader is for an HTTP client that gives up sooner than a node stops waiting for a leader. Without an answer,
+// it could not know that nothing was done.
+const LeaderWaitHeader = "Raftboard-Leader-Wait-Ms"
+
+type leaderWaitKey struct{}
+
+// WithLeaderWait limits how long a request's calls are tried again. Unlike a deadline, it cuts no write short.
+func WithLeaderWait(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, leaderWaitKey{}, time.Now().Add(d))
+}
+
+// LeaderWait is how much of a wait fits into that limit, which does not apply to a Patient call.
+func LeaderWait(ctx context.Context, wait time.Duration) time.Duration {
+	if until, limited := ctx.Value(leaderWaitKey{}).(time.Time); limited && ctx.Value(patientKey{}) == nil {
+		return min(wait, max(time.Until(until), time.Millisecond)) // zero often stands for a default
+	}
+	return wait
+}
+
+// MayPause tells whether a pause before another try fits into that limit.
+func MayPause(ctx context.Context, pause time.Duration) bool { return LeaderWait(ctx, pause) == pause }

@@ -1,0 +1,81 @@
+package monitor
+
+import (
+	"strings"
+
+	"raftboard/internal/errors/notready"
+	"raftboard/node"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	well              = wirepb.NodeCondition_NODE_CONDITION_WELL
+	outOfService      = wirepb.NodeCondition_NODE_CONDITION_OUT_OF_SERVICE
+	awaitsLeader      = wirepb.NodeCondition_NODE_CONDITION_AWAITS_LEADER
+	catchingUp        = wirepb.NodeCondition_NODE_CONDITION_CATCHING_UP
+	behindLeader      = wirepb.NodeCondition_NODE_CONDITION_BEHIND_LEADER
+	receivingSnapshot = wirepb.NodeCondition_NODE_CONDITION_RECEIVING_SNAPSHOT
+	replaying         = wirepb.NodeCondition_NODE_CONDITION_REPLAYING
+	lostWrites        = wirepb.NodeCondition_NODE_CONDITION_LOST_WRITES
+	skippedSnapshot   = wirepb.NodeCondition_NODE_CONDITION_SKIPPED_SNAPSHOT
+	surplusVoter      = wirepb.NodeCondition_NODE_CONDITION_SURPLUS_VOTER
+)
+
+// conditionFor is the condition of a node that is not ready for this reason.
+func conditionFor(reason error) wirepb.NodeCondition {
+	return [...]wirepb.NodeCondition{
+		notready.OutOfService:      outOfService,
+		notready.AwaitsLeader:      awaitsLeader,
+		notready.CatchingUp:        catchingUp,
+		notready.BehindLeader:      behindLeader,
+		notready.ReceivingSnapshot: receivingSnapshot,
+		notready.Replaying:         replaying,
+		notready.LostWrites:        lostWrites,
+	}[notready.KindOf(reason)]
+}
+
+// remark gives the condition and the note of this node when it is ready.
+func (s *Monitor) remark(own node.Status) (wirepb.NodeCondition, string) {
+	switch surplus := s.surplusNote(own); {
+	case own.LostWrites:
+		return lostWrites, own.Warning
+	case own.Warning != "":
+		return skippedSnapshot, own.Warning
+	case surplus != "":
+		return surplusVoter, surplus
+	}
+	return well, ""
+}
+
+// isBehind tells whether a node waits for the log, and not for a majority.
+func isBehind(c wirepb.NodeCondition) bool {
+	return c == catchingUp || c == behindLeader || c == receivingSnapshot || c == replaying
+}
+
+// readOlderNote fills in what a node before 0.5.0 says only in its note.
+func readOlderNote(n *wirepb.NodeState) {
+	if n.Condition != wirepb.NodeCondition_NODE_CONDITION_UNSPECIFIED {
+		return
+	}
+	n.ToldToStop = strings.HasSuffix(n.Note, "was told to stop")
+	switch begins := func(words string) bool { return strings.HasPrefix(n.Note, words) }; {
+	case begins("catching up: received"):
+		n.Condition = receivingSnapshot
+	case begins("catching up: entry") && strings.HasSuffix(n.Note, "are not"):
+		n.Condition = behindLeader
+	case begins("catching up"):
+		n.Condition = catchingUp
+	case begins("no leader"), begins("elected"), begins("not a member"):
+		n.Condition = awaitsLeader
+	case begins("lacks acknowledged writes"):
+		n.Condition = lostWrites
+	case begins("started from older data"):
+		n.Condition = skippedSnapshot
+	case begins("joined with --bootstrap-expect"):
+		n.Condition = surplusVoter
+	case n.Ready:
+		n.Condition = well
+	default:
+		n.Condition = outOfService
+	}
+}
