@@ -11,10 +11,12 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/filecache"
 )
 
 // DownloadAll writes files of a version to dir/below/NAME, several at once. Below is a path with slashes, such as a key, or "".
@@ -24,11 +26,11 @@ import (
 // in a file's place is ErrExists. That includes the file of another key, or one whose name the disk takes for the same.
 func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
 	return eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
-		return b.downloadTo(ctx, ref, files[i], dir, below, opts)
+		return b.downloadTo(ctx, ref, files[i], dir, below, nil, opts)
 	})
 }
 
-func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, opts TransferOptions) error {
+func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, cache *filecache.Cache, opts TransferOptions) error {
 	if err := attachname.Check(file.GetName()); err != nil {
 		return refuseName(err)
 	}
@@ -51,20 +53,31 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 		return nil
 	}
 	partial := ".raftboard-" + randomHex(8) + ".part"
-	out, err := parent.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	mode := fs.FileMode(0o666)
+	if file.Executable {
+		mode = 0o777
+	}
+	out, err := parent.OpenFile(partial, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = parent.Remove(partial) }()
-	got, err := b.Download(ctx, ref, file.Name, &platform.SteadyWriter{File: out}, opts)
+	cached := true
+	err = cache.Fill(ctx, out, file.Sha256, file.Size, func() error {
+		got, err := b.Download(ctx, ref, file.Name, &platform.SteadyWriter{File: out}, opts)
+		if cached = false; err == nil && got.Sha256 != file.Sha256 {
+			return replacedFile(ref, file.Name)
+		}
+		return err
+	})
 	if closing := out.Close(); err == nil {
 		err = closing
 	}
 	if err != nil {
 		return err
 	}
-	if got.Sha256 != file.Sha256 {
-		return replacedFile(ref, file.Name)
+	if cached {
+		opts.progress(file.Name, int64(file.Size), int64(file.Size))
 	}
 	b.c.naming.Lock()
 	defer b.c.naming.Unlock()
@@ -113,7 +126,7 @@ func hasFile(parent *os.Root, file *boardpb.Attachment) (bool, error) {
 	case !info.Mode().IsRegular():
 		return false, inTheWay(parent, name, "a directory, a link or a special file")
 	case uint64(info.Size()) == file.Size:
-		in, err := parent.OpenFile(name, readNow, 0)
+		in, err := parent.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe may have taken its place
 		if err != nil {
 			return false, err
 		}

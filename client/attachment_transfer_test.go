@@ -252,8 +252,9 @@ func TestADownloadOverwritesNothingAndFollowsNoLink(t *testing.T) {
 		mustBe(t, fetch("link", "x"), client.ErrExists)
 		mustBe(t, fetch("", "link"), client.ErrExists)
 		wantOnDisk(t, dir+"/a/b/c", "a:b/c")
+		mustBe(t, os.Symlink("..", dir+"/out"), nil)
 		_, err := b.UploadDir(t.Context(), dir, onceAt(0, func() { t.Error("a directory with a link was sent") }))
-		mustBe(t, err, client.ErrBadRequest, `"link"`)
+		mustBe(t, err, client.ErrBadRequest, `"out"`)
 	})
 }
 

@@ -19,7 +19,7 @@ import (
 
 // Upload stores the first size bytes of r, and returns what a write needs in order to attach them: see Done, SetOptions,
 // AppendOptions, Changes and boardpb.Item. The caller may change the name. Content that nothing attaches is deleted after
-// the cluster's grace period. It needs feature level 4.
+// the cluster's grace period. It needs feature level 4. From level 5 on, a file keeps its executable bit.
 //
 // A transfer has no timeout while bytes move. It waits while its node has too many, continues on another node if one fails,
 // and ends with ErrUnavailable once it has got nowhere for Config.Timeout. ErrStoreUnavailable means that no node could use the
@@ -51,6 +51,15 @@ func stampOf(r io.ReaderAt) (sizeAndTime [2]int64) {
 		}
 	}
 	return sizeAndTime
+}
+
+func isProgram(r io.ReaderAt) bool {
+	file, ok := r.(fs.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&0o100 != 0
 }
 
 func changedFile(name string) error {
@@ -86,7 +95,10 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	var movedAt time.Time
 	confirmed, sent := make(chan struct{}, 1), func() error { return nil }
 	err = receiveAll(g, stream, func(m *wirepb.UploadResponse) (bool, error) {
-		u.stored = cmp.Or(m.Attachment, u.stored)
+		if m.Attachment != nil {
+			u.stored = m.Attachment
+			u.stored.Executable = m.TakesExecutable && isProgram(u.source)
+		}
 		before := received
 		if m.Accepted {
 			u.resume, received = cmp.Or(m.Resume, u.resume), max(received, int64(m.Received))

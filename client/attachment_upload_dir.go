@@ -3,26 +3,20 @@ package client
 import (
 	"cmp"
 	"context"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"syscall"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/worker/attachfile"
 )
 
-// readNow opens a file without waiting for a writer, should it be a named pipe.
-const readNow = os.O_RDONLY | syscall.O_NONBLOCK
-
 // UploadFile is [Board.Upload] for a regular file, under its base name.
 func (b *Board) UploadFile(ctx context.Context, path string, opts TransferOptions) (*boardpb.Attachment, error) {
-	return b.uploadFrom(ctx, os.OpenFile, path, filepath.Base(path), opts)
+	return b.uploadFrom(ctx, attachfile.File{Path: path, Name: filepath.Base(path)}, opts)
 }
 
-func (b *Board) uploadFrom(ctx context.Context, open func(string, int, fs.FileMode) (*os.File, error), path, name string, opts TransferOptions) (*boardpb.Attachment, error) {
-	file, err := open(path, readNow, 0)
+func (b *Board) uploadFrom(ctx context.Context, f attachfile.File, opts TransferOptions) (*boardpb.Attachment, error) {
+	file, err := f.Open()
 	if err != nil {
 		return nil, err
 	}
@@ -32,21 +26,24 @@ func (b *Board) uploadFrom(ctx context.Context, open func(string, int, fs.FileMo
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, "attach a copy of its content", "%q is not a regular file", path)
+		return nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, "attach a copy of its content", "%q is not a regular file", f.Path)
 	}
-	stored, err := b.Upload(ctx, name, file, info.Size(), opts)
+	stored, err := b.Upload(ctx, f.Name, file, info.Size(), opts)
 	if more, _ := file.ReadAt(make([]byte, 1), info.Size()); err == nil && more > 0 {
-		return nil, changedFile(name)
+		return nil, changedFile(f.Name)
 	}
 	return stored, err
 }
 
-// UploadDir uploads all files below dir, several at once, and names them by their paths from there. It sends nothing
-// if it finds a link or a special file, or more than one version of a key may have. Without files, it makes no call.
+// UploadDir uploads all files below dir, several at once, and names them by their paths from there. A link to something
+// inside dir is stored as that. It sends nothing if it finds another link or a special file, or more than one version of a key
+// may have. Without files, it makes no call.
 func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
-	files, err := listFiles(dir)
+	found, files, err := listFiles(dir)
 	if err == nil && len(files) > 0 {
-		err = b.uploadListed(ctx, dir, files, opts)
+		if err = b.checkFileSizes(ctx, files); err == nil {
+			err = b.uploadListed(ctx, found, files, opts)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -55,32 +52,24 @@ func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 }
 
 // listFiles returns the names and sizes of the files below dir.
-func listFiles(dir string) (files []*boardpb.Attachment, err error) {
-	found, err := attachfile.Walk(dir, "", func(r *boardpb.Result) error { return &Error{Result: r} })
+func listFiles(dir string) (found []attachfile.File, files []*boardpb.Attachment, err error) {
+	found, err = attachfile.Walk(dir, "", func(r *boardpb.Result) error { return &Error{Result: r} })
 	for _, f := range found {
 		if err := attachname.Check(f.Name); err != nil {
-			return nil, refuseName(err)
+			return nil, nil, refuseName(err)
 		}
 		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size})
 	}
-	return files, err
+	return found, files, err
 }
 
 // uploadListed replaces each file that has no ticket yet by its upload, so a second call sends only the rest.
-func (b *Board) uploadListed(ctx context.Context, dir string, files []*boardpb.Attachment, opts TransferOptions) error {
-	if err := b.checkFileSizes(ctx, files); err != nil {
-		return err
-	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }()
+func (b *Board) uploadListed(ctx context.Context, found []attachfile.File, files []*boardpb.Attachment, opts TransferOptions) error {
 	return eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
 		if files[i].Ticket != "" {
 			return nil
 		}
-		stored, err := b.uploadFrom(ctx, root.OpenFile, files[i].Name, files[i].Name, opts)
+		stored, err := b.uploadFrom(ctx, found[i], opts)
 		files[i] = cmp.Or(stored, files[i])
 		return err
 	})

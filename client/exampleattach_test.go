@@ -30,6 +30,9 @@ func ExampleBoard_Upload() {
 
 	opts := client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true}
 	err = board.Work(ctx, opts, func(ctx context.Context, item *client.Lease) (done client.Done, err error) {
+		if done, found, err := item.UploadKept(ctx, client.KeepOptions{}); found {
+			return done, err // an earlier attempt did the work, and could not store its files
+		}
 		dir, err := os.MkdirTemp("", "job-")
 		if err != nil {
 			return done, err
@@ -46,8 +49,7 @@ func ExampleBoard_Upload() {
 		if err := os.WriteFile(path, bytes.ToUpper(input), 0o600); err != nil {
 			return done, err
 		}
-		done.Attachments, err = item.UploadDir(ctx, dir, quiet)
-		return done, err
+		return item.UploadResult(ctx, done, dir, client.KeepOptions{})
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -166,7 +166,7 @@ func (l *Lease) CompleteWith(ctx context.Context, done Done) (*boardpb.Result, e
 }
 
 func (l *Lease) complete(ctx context.Context, done Done) (*boardpb.Result, error) {
-	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments}
+	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments, Cites: done.Cites}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
 }
 

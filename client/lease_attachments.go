@@ -13,6 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/errcode"
 	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/worker/filecache"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -21,7 +22,7 @@ func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
 
 // Download writes the item's files to dir, and those of its prerequisites' results to dir/needs/KEY, as [Board.DownloadAll]
 // does. Without files it does nothing. If the credential does not reach some of them, it fetches the others and returns ErrForbidden
-// with the field "withheld".
+// with the field "withheld". Under [Board.Work], a content that several items have is downloaded once, and copied from a cache.
 //
 // Return its error from a work function, or pass it to [Lease.Finish]. If the store, the cluster or a full disk is
 // at fault, the item is then postponed without using up an attempt.
@@ -29,7 +30,7 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 	if !l.HasAttachments() {
 		return nil
 	}
-	return l.moveFiles(ctx, 0, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
+	return l.moveFiles(ctx, 0, func(error) bool { return false }, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
 		for after := ""; ; {
 			page, _, err := l.loop.b.Attachments(ctx, &wirepb.AttachmentsQuery{Item: l.Key(), After: after}, ReadOptions{})
 			if err != nil {
@@ -60,46 +61,24 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 }
 
 func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, file *boardpb.Attachment, dir string, opts TransferOptions) error {
+	var cache *filecache.Cache
+	if w := l.loop.worker; w != nil {
+		cache = &w.cache
+	}
 	if row.Prerequisite == "" {
-		return l.loop.b.downloadTo(ctx, row.Ref, file, dir, "", opts)
+		return l.loop.b.downloadTo(ctx, row.Ref, file, dir, "", cache, opts)
 	}
 	below := attachname.NeedsDir + "/" + row.Prerequisite
-	return l.loop.b.downloadTo(ctx, row.Ref, file, dir, below,
+	return l.loop.b.downloadTo(ctx, row.Ref, file, dir, below, cache,
 		TransferOptions{OnProgress: func(name string, done, total int64) { opts.progress(below+"/"+name, done, total) }})
-}
-
-// leastPatience is how long even the output of a short job waits for the store.
-const leastPatience = 10 * time.Second
-
-// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store or the cluster is down, or
-// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless others have just done so.
-//
-// Its error then postpones the item, as that of [Lease.Download] does. It is Permanent if the files are too large, or if
-// the cluster is not set up for files, because the job would then run again and again in vain.
-func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
-	files, err := listFiles(dir)
-	if err == nil && len(files) > 0 {
-		patience := time.Since(l.grantedAt)
-		if !l.loop.b.outage.lasts() {
-			patience = max(patience, leastPatience)
-		}
-		err = l.moveFiles(ctx, patience, opts, func(ctx context.Context, opts TransferOptions) error {
-			return l.loop.b.uploadListed(ctx, dir, files, opts)
-		})
-	}
-	if err != nil && errcode.RulesOutFiles(resultOf(err)) {
-		return nil, Permanent(err)
-	} else if err != nil {
-		return nil, err
-	}
-	return files, nil
 }
 
 // timeToPostpone is how long before its time limit an attempt stops waiting for its files.
 const timeToPostpone = 2 * time.Second
 
 // moveFiles repeats move while it fails through no fault of the item, until it has got no further for as long as patience.
-func (l *Lease) moveFiles(work context.Context, patience time.Duration, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
+// That time begins anew with each failure that waitsOut accepts.
+func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut func(error) bool, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
 	ctx, stop := context.WithCancel(work)
 	defer stop()
 	var failed atomic.Bool
@@ -135,7 +114,10 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, opts Tra
 			return err
 		case ctx.Err() != nil:
 			return blamelessError{last}
-		case errors.Is(err, ErrStoreUnavailable) && errcode.NeedsSetup(resultOf(err)):
+		case waitsOut(err):
+			last, until = err, time.Now().Add(max(patience, leastPatience))
+			failed.Store(true)
+		case errcode.LacksStore(resultOf(err)):
 			return blamelessError{err}
 		case !errcode.HoldsUpFiles(resultOf(err)) && !survivable(err) && !diskFull(err):
 			return err
@@ -146,7 +128,7 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, opts Tra
 			n, until = 0, time.Now().Add(patience)
 		}
 		pause := min(backoff(n, 200*time.Millisecond, 5*time.Second), time.Until(until))
-		if pause <= 0 || l.Context().Err() != nil || l.loop.c.rest(ctx, pause) != nil {
+		if pause <= 0 || l.Context().Err() != nil && !l.unheard() || l.loop.c.rest(ctx, pause) != nil {
 			return blamelessError{last}
 		}
 	}
@@ -206,7 +188,10 @@ func (w *worker) excuse(lease *Lease, err error) error {
 	if _, postpones := errors.AsType[retryAfterError](err); postpones || !blameless(err) || errors.Is(err, ErrStopWork) {
 		return err
 	}
-	if w.opts.UntilEmpty && errors.Is(err, ErrLimitBoardBytes) { // as when the result itself does not fit
+	if diskFull(err) {
+		w.cache.Clear()
+	}
+	if w.opts.UntilEmpty && (errors.Is(err, ErrLimitBoardBytes) || errcode.LacksStore(resultOf(err))) { // only a person can end these
 		return fmt.Errorf("%w: %w", ErrStopWork, err)
 	}
 	delay, begins := w.b.outage.add(lease.grantedAt)

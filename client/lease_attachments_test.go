@@ -87,9 +87,9 @@ func TestAFencedWorkerAttachesNothing(t *testing.T) {
 	})
 }
 
-func TestAnOutputParksItsItemOnlyIfNoNodeNamesAStore(t *testing.T) {
+func TestAMissingStoreParksNoItem(t *testing.T) {
 	t.Parallel()
-	for without, want := range map[int]client.AttemptOutcome{2: client.AttemptPostponed, 3: client.AttemptParked} {
+	for _, without := range []int{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := clustertest.Start(t, clustertest.Options{Configure: func(i int, c *transport.Config) {
 				if i < without {
@@ -98,7 +98,7 @@ func TestAnOutputParksItsItemOnlyIfNoNodeNamesAStore(t *testing.T) {
 			}})
 			lease := claim(t, t.Context(), jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a").loop(), "jobs/a", 0)
 			_, err := lease.UploadDir(t.Context(), dirWith(t, "out"), client.TransferOptions{})
-			if got, _, _ := lease.Finish(t.Context(), client.Done{}, err, 0); got != want {
+			if got, _, _ := lease.Finish(t.Context(), client.Done{}, err, 0); got != client.AttemptPostponed {
 				t.Errorf("with %d nodes that name no store, the item is %s: %v", without, got, err)
 			}
 		})

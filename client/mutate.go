@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
@@ -15,7 +17,7 @@ const mutateAttempts = 4
 // cur is nil when the key does not exist. On a conflict it reads again, at most three
 // times. The fourth conflict is recorded for the orchestrator (event
 // persistent_conflict) and returned like that of a Set. An error of fn
-// ends it with nothing written.
+// ends it with nothing written. The key keeps its attachments.
 func (b *Board) Mutate(ctx context.Context, key string, fn func(cur *boardpb.Entry) ([]byte, error)) (*boardpb.Result, error) {
 	return b.mutate(ctx, b.writes, nil, key, fn)
 }
@@ -36,7 +38,7 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 		if err != nil {
 			return nil, err
 		}
-		last, err = lenient(w.Set(ctx, key, value, SetOptions{IfVersion: version}))
+		last, err = lenient(b.setKeepingFiles(ctx, w, key, value, SetOptions{IfVersion: version, Attachments: cur.GetAttachments()}))
 		if err != nil || last.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
 			return b.c.strict(last, err)
 		}
@@ -48,6 +50,26 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 		return last, err
 	}
 	return b.c.strict(last, nil)
+}
+
+// setKeepingFiles uploads the files of the replaced version again if the cluster wants tickets for them, as it does below feature level 5.
+func (b *Board) setKeepingFiles(ctx context.Context, w writes, key string, value []byte, opts SetOptions) (*boardpb.Result, error) {
+	res, err := w.Set(ctx, key, value, opts)
+	if !errors.Is(err, ErrNotFound) || resultOf(err).GetField() != "ticket" {
+		return res, err
+	}
+	dir, err := os.MkdirTemp("", "raftboard-mutate-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	if err := b.DownloadAll(ctx, fmt.Sprint(key, "@", opts.IfVersion), opts.Attachments, dir, "", TransferOptions{}); err != nil {
+		return nil, err
+	}
+	if opts.Attachments, err = b.UploadDir(ctx, dir, TransferOptions{}); err != nil {
+		return nil, err
+	}
+	return w.Set(ctx, key, value, opts)
 }
 
 // current reads a key for a change of it. A deleted key is named by its last version, so

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -21,7 +22,8 @@ func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Do
 	if err := checkResultSize(done.Result); err != nil {
 		return nil, err
 	}
-	op := &boardpb.Complete{Key: l.Key(), Generation: l.Generation(), Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments, Cites: cites}
+	op := &boardpb.Complete{Key: l.Key(), Generation: l.Generation(), Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments,
+		Cites: slices.Concat(done.Cites, cites)}
 	l.noteResult(done)
 	res, err := l.loop.Txn(ctx, nil, append(ops[:len(ops):len(ops)], &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: op}}))
 	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK && res.Results[len(ops)].Field != boardpb.FieldOffered {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/filecache"
+	"raftboard/internal/worker/kept"
 )
 
 // WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.
@@ -58,6 +60,7 @@ type Done struct {
 	FromStdout bool // Result is what Lease.Stdout got, so the log of a completed item leaves that out
 
 	Attachments []*boardpb.Attachment // the files of the result, from Lease.UploadDir or Board.Upload
+	Cites       []string              // what the result rests on, as key@version
 }
 
 var (
@@ -115,6 +118,8 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	defer w.stopClaiming()
+	defer w.cache.Clear()
+	kept.Sweep()
 	working, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
 	w.working = working
@@ -159,6 +164,7 @@ type worker struct {
 	fn    func(context.Context, *Lease) (Done, error)
 	batch *batchWork // in place of fn
 	began time.Time
+	cache filecache.Cache
 
 	process  *boardpb.Process // without a slot
 	backsOff atomic.Bool      // OnError has heard so since the last completion

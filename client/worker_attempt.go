@@ -120,7 +120,7 @@ func (w *worker) settle(lease *Lease, err error) Attempt {
 	switch {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
-	case errors.Is(context.Cause(lease.Context()), ErrLost):
+	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.unheard() || !blameless(err)):
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			return w.lookUp(lease, err) // a renewal found it ended, perhaps by a process that the function started
 		}
@@ -141,7 +141,7 @@ func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
 // worker drains or takes batches, the same command claims the next item. If that claim is refused, the slot's
 // own next claim meets the refusal again and deals with it.
 func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ Attempt, next *Lease) {
-	err := w.insist(lease, func(ctx context.Context) (res *boardpb.Result, err error) {
+	send := func(ctx context.Context) (res *boardpb.Result, err error) {
 		if err := checkResultSize(done.Result); err != nil {
 			return nil, err
 		}
@@ -150,7 +150,11 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		}
 		next, res, err = lease.completeWith(ctx, holding, done, w.claimOp())
 		return res, err
-	})
+	}
+	err := w.insist(lease, send)
+	for errors.Is(err, ErrUnavailable) && lease.unheard() && w.claiming.Err() == nil && w.b.c.rest(w.claiming, 100*time.Millisecond) == nil {
+		err = w.insist(lease, send)
+	}
 	if err != nil {
 		return w.notCompleted(lease, err), nil
 	}

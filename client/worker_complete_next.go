@@ -74,7 +74,7 @@ func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *bo
 		cmd boardpb.Command
 		arm boardpb.Command_Complete
 		op  boardpb.Complete
-	}{op: boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments, Next: claim}}
+	}{op: boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments, Cites: done.Cites, Next: claim}}
 	m.cmd.Op, m.arm.Complete = &m.arm, &m.op
 	ans, err := l.submitLast(ctx, work, &m.cmd)
 	if err != nil {

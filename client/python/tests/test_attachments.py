@@ -13,18 +13,18 @@ import pytest
 from cluster import Cluster
 
 import raftboard
-from raftboard import Item, _transfer, _workspace
+from raftboard import Item, _kept, _transfer, _workspace
 
 MIB = 1 << 20
 
 
 @pytest.fixture(autouse=True)
 def jobs(tmp_path, monkeypatch):
-    """Where the directories of jobs are made. None may stay."""
+    """Where the directories of jobs are made. Only output that could not be stored may stay."""
     (jobs := tmp_path / "jobs").mkdir()
     monkeypatch.setattr("tempfile.tempdir", str(jobs))
     yield jobs
-    assert not list(jobs.iterdir())
+    assert set(jobs.iterdir()) <= {_kept.root()}
 
 
 @pytest.fixture
@@ -99,7 +99,7 @@ def test_what_cannot_be_attached_is_refused_before_it_is_sent(relay, configure, 
         ([small] * 1001, "more than 1000 files"),
         ([small.with_name("linked")], "is a link"),
         ([small.with_name("pipe")], "special file"),
-        ([small, file("other/small")], "collides"),
+        ([small, small], "collides"),
         ([file("needs")], "reserved"),
         ([file("line\nbreak")], "control characters"),
         ([small.with_name("absent")], "No such file"),
@@ -232,6 +232,15 @@ def test_a_job_is_told_of_files_outside_its_scope(binary, tmp_path, file):
                 worker.work("claims/b", lambda lease: list(tree(lease.input_dir)), until_empty=True, max_attempts=1)
             assert rows(board)["b"].result == ["own"]
             assert "does not get the files of claims/a" in board.logs("claims/b").text
+            for key in ("claims/a", "claims/b"):
+                board.retry(key, status="done")
+                with board.claim(key) as lease:
+                    board.request("POST", f"claims/{lease.handle}/failed-files", {"attachments": [own[0].json]})
+                    lease.complete()
+            with raftboard.Board(node.urls, cacert=node.cacert, token=narrow, timeout=60) as worker:
+                assert worker.download("claims/b@failed", tmp_path / "got")
+                with pytest.raises(raftboard.Error, match="forbidden"):
+                    worker.download("claims/a@failed", tmp_path / "got")
 
 
 def test_an_item_without_files_costs_no_directory_and_no_request(relay, jobs):
@@ -290,6 +299,10 @@ def test_a_store_that_is_down_uses_no_attempt(binary, tmp_path, work, patience, 
         assert summary == raftboard.WorkSummary(done=1, postponed=2)
         assert caplog.text.count("postpones items with files") == 1
         assert [row["attempts"] for row in board.claims(state="free")] == [0, 0]
+        board.edit("claims/*", delay=0)
+        until_the_store_works(board, file("a"))
+        work(lambda lease: "ran", node.urls[0])
+        assert (rows(board)["writes"].result, names(rows(board)["writes"])) == (None, ["out"])
 
 
 def test_outputs_wait_for_room_on_the_board(relay, configure):
@@ -319,17 +332,104 @@ def test_an_output_that_no_purge_makes_room_for_parks_its_item(board, configure,
     assert rows(board)["a"].status == "parked"
 
 
-def test_a_cluster_without_a_store_parks_items_with_outputs(binary, tmp_path):
+def test_a_worker_runs_one_job_until_the_cluster_has_a_store(binary, tmp_path):
     def job(lease):
         (lease.output_dir / "out").write_bytes(b"new")
-        if lease.input == "itself":
-            lease.complete()
+        lease.logger.addFilter(lambda record: "worker waits" not in record.msg or stop.set())
 
     with Cluster(binary, tmp_path, secure=False, flags=("--attachments=",)) as cluster, cluster.operator() as board:
-        board.post_all(Item(f"claims/{way}", way) for way in ("returns", "itself"))
-        with pytest.raises(raftboard.Stuck):
+        board.post_all(Item(f"claims/{n}", n) for n in range(3))
+        stop = threading.Event()
+        assert board.work("claims/*", job, stop=stop) == raftboard.WorkSummary(postponed=1)
+        with pytest.raises(raftboard.Error, match="store_unavailable"):
             board.work("claims/*", job, until_empty=True)
-        assert [row.status == "parked" for row in rows(board).values()] == [True, True]
+        assert len(list(_kept.root().glob("*/files/out"))) == 2
+        assert [row["attempts"] for row in board.claims(state="free")] == [0, 0, 0]
+
+
+@pytest.mark.parametrize(("work", "itself"), [("work", True), ("async work_batch", False)], indirect=["work"])
+def test_kept_output_is_stored_later_unless_its_task_has_changed(node, options, board, work, itself, configure):
+    def job(lease):
+        (lease.output_dir / "epoch3").write_bytes(b"weights")
+        (lease.output_dir / "last").symlink_to(lease.output_dir / "epoch3")
+        return lease.complete("first") if itself and lease.key == "claims/itself" else "first"
+
+    def finish(key):
+        board.post(key, 1)
+        with board.claim(key) as lease:
+            lease.complete()
+
+    configure("max_attachment_bytes=1")
+    finish("claims/x1")
+    board.post_all([Item(f"claims/{key}", 1, after=["claims/x1"]) for key in ("same", "itself", "edited")])
+    board.post("claims/report", 1, after=["claims/x*"])
+    with pytest.raises(raftboard.Stuck):
+        work(job)
+    assert str(_kept.root()) in node.command("why", "claims/same", "-b", options["board"])
+    configure("max_attachment_bytes=0")
+    board.edit("claims/edited", value=2)
+    finish("claims/x2")
+    board.retry("claims/*")
+    work(lambda lease: "second")
+    found = rows(board)
+    assert [found[key].result for key in ("same", "itself", "edited", "report")] == ["first"] * 2 + ["second"] * 2
+    assert names(found["same"]) == ["epoch3", "last"]
+
+
+@pytest.mark.parametrize("work", ["work", "work_batch"], indirect=True)
+def test_a_result_outlasts_an_outage_that_is_longer_than_its_lease(binary, tmp_path, work):
+    def job(lease):
+        assert lease.generation == 1
+        (lease.output_dir / "out").write_bytes(b"new")
+        node.kill(0)
+        threading.Thread(target=lambda: lease.wait_lost(60) and node.start(0)).start()
+
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
+        board.post("claims/a", 1)
+        assert work(job, node.urls[0], ttl=3) == raftboard.WorkSummary(done=1)
+        assert names(rows(board)["a"]) == ["out"]
+
+
+@pytest.mark.parametrize("level", [4, 5])
+def test_mutate_keeps_programs_and_files_of_one_name(binary, tmp_path, file, level):
+    (tool := file("tool")).chmod(0o755)
+    flags = (f"--max-feature-level={level}",)
+    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
+        until_the_store_works(board, tool)
+        board.set("draft", 1, attach=[tool, file("images/1.png"), file("masks/1.png")])
+        assert board.mutate("draft", lambda value: value + 1)
+        board.download("draft", got := tmp_path / "got")
+    assert {name: os.access(got / name, os.X_OK) for name in tree(got)} == {
+        "tool": level == 5,
+        "images/1.png": False,
+        "masks/1.png": False,
+    }
+
+
+def test_items_that_share_a_file_move_it_once_and_cannot_spoil_it(relay, file):
+    def job(lease):
+        assert tree(lease.input_dir) == {"model": b"text"}
+        (lease.input_dir / "model").write_bytes(b"spoilt")
+
+    shared = relay.board.upload([file("model")])
+    relay.board.post_all(Item(f"claims/{n}", n, attach=shared) for n in range(12))
+    assert relay.board.work("claims/*", job, until_empty=True, max_attempts=1, concurrency=4).done == 12
+    assert b"".join(relay.requests.queue).count(b"/download?") == 1
+
+
+def test_the_files_of_a_failure_are_stored_on_request(board, work, tmp_path):
+    def job(lease):
+        (lease.output_dir / "report").write_bytes(b"red")
+        raise ValueError("a test failed")
+
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Stuck):
+        work(job)
+    assert "keep_failed" in board.logs("claims/a").text
+    board.retry("claims/a")
+    with pytest.raises(raftboard.Stuck):
+        work(job, keep_failed=True)
+    assert board.download("claims/a@failed", tmp_path)[0].read_bytes() == b"red"
 
 
 def test_an_output_beyond_the_memory_budget_uses_no_attempt(binary, tmp_path, monkeypatch):
@@ -381,7 +481,9 @@ def test_a_cancel_ends_an_upload_and_nothing_is_attached(board, file):
     assert [names(version) for version in board.history("claims/a")] == [[]]
 
 
-def test_completing_an_inherited_lease_attaches_the_output_directory(node, options, board, file, python_environment):
+def test_completing_an_inherited_lease_attaches_the_output_directory(
+    node, options, board, file, python_environment, configure, jobs
+):
     script = """import os, shutil, raftboard
 with raftboard.Board() as board, board.adopt() as lease:
     shutil.copy(lease.input_dir / "a", os.environ["RAFTBOARD_OUT"] + "/copy")
@@ -391,6 +493,15 @@ with raftboard.Board() as board, board.adopt() as lease:
     command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
     subprocess.run(command, env=python_environment, check=True, timeout=120)
     assert (rows(board)["a"].result, names(rows(board)["a"])) == ("itself", ["copy"])
+
+    board.post("claims/b", 1, attach=[file("a")])
+    configure("max_attachment_bytes=1")
+    environment = python_environment | {"TMPDIR": str(jobs)}
+    assert subprocess.run(command, env=environment, check=False, timeout=120).returncode == 4
+    configure("max_attachment_bytes=0")
+    board.retry("claims/b")
+    subprocess.run([*command[:-1], "exit(1)"], env=environment, check=True, timeout=120)
+    assert (rows(board)["b"].result, names(rows(board)["b"])) == ("itself", ["copy"])
 
 
 def test_an_empty_directory_is_refused(board, tmp_path):

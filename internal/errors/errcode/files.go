@@ -5,7 +5,7 @@ import boardpb "raftboard/fsm/pb"
 // NeedsSetup tells that a transfer was refused because the cluster is not set up for files. Unlike an outage, that does
 // not pass, so a job whose item was postponed for it would run for ever.
 func NeedsSetup(r *boardpb.Result) bool {
-	return r.GetCode() == boardpb.Code_CODE_NOT_ACTIVE || r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && r.Field == "no_store"
+	return r.GetCode() == boardpb.Code_CODE_NOT_ACTIVE || LacksStore(r)
 }
 
 // HoldsUpFiles tells that a transfer was refused for a reason that passes, and that is no fault of the file.
@@ -14,7 +14,13 @@ func HoldsUpFiles(r *boardpb.Result) bool {
 	return code == boardpb.Code_CODE_STORE_UNAVAILABLE && !NeedsSetup(r) || code == boardpb.Code_CODE_LIMIT_ATTACHMENTS || code == boardpb.Code_CODE_LIMIT_BOARD_BYTES
 }
 
+// LacksStore tells that no node has been given a store.
+func LacksStore(r *boardpb.Result) bool {
+	return r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && r.Field == "no_store"
+}
+
 // RulesOutFiles tells that an upload would be refused again, however often its job ran.
 func RulesOutFiles(r *boardpb.Result) bool {
-	return r.GetCode() == boardpb.Code_CODE_TOO_LARGE || NeedsSetup(r)
+	code := r.GetCode()
+	return code == boardpb.Code_CODE_TOO_LARGE || code == boardpb.Code_CODE_BAD_REQUEST || code == boardpb.Code_CODE_NOT_ACTIVE
 }

@@ -7,7 +7,9 @@ import (
 
 // Attachment is one file of a version. It leaves out the ticket, which only the answer to an upload shows.
 func Attachment(a *boardpb.Attachment) Object {
-	return Obj("name", a.GetName(), "size", a.GetSize(), "sha256", a.GetSha256())
+	o := Obj("name", a.GetName(), "size", a.GetSize(), "sha256", a.GetSha256())
+	o.AddSet("executable", a.GetExecutable())
+	return o
 }
 
 // Attachments lists the files of a version.
@@ -47,12 +49,14 @@ type Uploads []struct {
 	Size   uint64 `json:"size" required:"true"`
 	SHA256 string `json:"sha256" required:"true"`
 	Ticket string `json:"ticket" doc:"From the answer to the upload, as proof that you have the content."`
+
+	Executable bool `json:"executable" doc:"A download sets the executable bit. Give it only if the answer to the upload has takes_executable."`
 }
 
 // Messages returns the files as a command names them.
 func (u Uploads) Messages() (files []*boardpb.Attachment) {
 	for _, f := range u {
-		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size, Sha256: f.SHA256, Ticket: f.Ticket})
+		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size, Sha256: f.SHA256, Ticket: f.Ticket, Executable: f.Executable})
 	}
 	return files
 }

@@ -64,6 +64,7 @@ func Attempt(row *wirepb.AttemptRow) Object {
 	o.AddSet("printed_bytes", row.PrintedBytes)
 	o.AddSet("stdout_is_result", row.StdoutIsResult)
 	o.AddSet("log_gone", row.LogGone)
+	o.AddSet("failed_files", row.FailedFiles)
 	o.AddSet("rejected", row.Rejected)
 	o.AddSet("shares_key", row.SharesKey)
 	return o

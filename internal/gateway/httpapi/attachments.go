@@ -7,13 +7,15 @@ import (
 	"path"
 	"strings"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 
 func attachmentRoutes() group {
-	const uploaded = "outcome attachment?:Upload stored?:int resume?"
+	const uploaded = "outcome attachment?:Upload stored?:int resume? takes_executable?:bool"
 	return group{name: "attachments", about: "Files that travel with items, results and findings.", routes: []route{
 		{method: "POST", path: onBoard + "/uploads", id: "uploadAttachment", summary: "Store a file or a piece of one, so that a write can attach it",
 			handler: handle(upload), answer: uploaded},
@@ -82,13 +84,15 @@ func upload(q *request, in *uploadInput) (jsonform.Object, error) {
 	case refused != nil && (!onlyAsks || last == nil):
 		return nil, refuse(refused)
 	case file != nil:
-		return jsonform.Obj("outcome", "ok", "attachment", append(jsonform.Attachment(file), jsonform.Obj("ticket", file.Ticket)...)), nil
+		o := jsonform.Obj("outcome", "ok", "attachment", append(jsonform.Attachment(file), jsonform.Obj("ticket", file.Ticket)...))
+		o.AddSet("takes_executable", last.TakesExecutable)
+		return o, nil
 	}
 	return jsonform.Obj("outcome", "ok", "stored", last.GetStored(), "resume", last.GetResume()), nil
 }
 
 func listAttachments(q *request, in *struct {
-	Ref   string `query:"ref" doc:"KEY@VERSION, or a key for its newest version."`
+	Ref   string `query:"ref" doc:"KEY@VERSION, KEY@failed, or a key for its newest version."`
 	Item  string `query:"item" doc:"Instead of ref: list the files of this item's input, and of the results of its prerequisites."`
 	After string `query:"after" doc:"The next of the previous page."`
 	reading
@@ -100,4 +104,17 @@ func listAttachments(q *request, in *struct {
 	o := jsonform.Obj("rev", read.Rev, "rows", jsonform.Each(page.GetRows(), jsonform.AttachmentsRow))
 	o.AddSet("next", page.GetNext())
 	return o, err
+}
+
+func keepFailedFiles(q *request, in *struct {
+	onClaim
+	Attachments jsonform.Uploads `json:"attachments" required:"true" doc:"They replace those of an earlier attempt, and stay as long as the item does."`
+}) (jsonform.Object, error) {
+	if len(in.Attachments) == 0 {
+		return nil, badRequest("attachments", "upload the files, and list the answers here", "the request names no file")
+	}
+	return in.write(q, nil, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+		op := &boardpb.Review{Key: h.Key, Generation: h.Generation, FailedFiles: in.Attachments.Messages()}
+		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}})
+	})
 }

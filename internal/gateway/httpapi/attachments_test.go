@@ -325,3 +325,19 @@ func TestAFormDownloadsWithItsTokenAndDoesNothingElse(t *testing.T) {
 		}
 	})
 }
+
+func TestAFailedAttemptKeepsItsFilesAndTheirExecutableBit(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		files := c.call(200, "POST /uploads?name=a", "report").want(`{"takes_executable":true}`).files()
+		c.call(200, "POST /items", `{"key":"claims/a","value":1}`)
+		held := c.call(200, "POST /claims", `{"key":"claims/a"}`)
+		c.call(200, held.leaseRoute("fail"), `{"reason":"red"}`)
+		c.call(404, "GET /attachments?ref=claims/a@failed", "")
+		c.call(400, held.leaseRoute("failed-files"), `{"attachments":[]}`)
+		c.call(200, held.leaseRoute("failed-files"), "{"+strings.Replace(files, "{", `{"executable":true,`, 1)+"}")
+		c.call(200, "GET /attachments?ref=claims/a@failed", "").want(`{"rows":[{"attachments":[{"executable":true,"ticket":null}]}]}`)
+		c.call(200, "GET /logs?key=claims/a", "").want(`{"attempts":[{"failed_files":1}]}`)
+		c.call(200, "GET /download?ref=claims/a@failed&name=a", "").wantBody("report")
+	})
+}

@@ -27,6 +27,8 @@ func claimRoutes() group {
 			handler: handle(completeClaim), answer: "...Result claim?:NextClaim renew?:Renew"},
 		{method: "POST", path: one + "/fail", id: "failClaim", summary: "Give an item back with a reason, or park it",
 			handler: handle(failClaim), answer: "Result"},
+		{method: "POST", path: one + "/failed-files", id: "keepFailedFiles", summary: "Keep the files of an attempt that fails or has failed, as KEY@failed",
+			handler: handle(keepFailedFiles), answer: "Result"},
 		{method: "POST", path: one + "/release", id: "releaseClaim", summary: "Give a lease back",
 			handler: handle(releaseClaim), answer: "Result"},
 	}, shapes: map[string]string{

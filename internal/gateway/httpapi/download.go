@@ -17,7 +17,7 @@ import (
 )
 
 type downloadInput struct {
-	Ref         string `query:"ref" required:"true" doc:"KEY@VERSION, or a key for its newest version."`
+	Ref         string `query:"ref" required:"true" doc:"KEY@VERSION, KEY@failed, or a key for its newest version."`
 	Name        string `query:"name" required:"true" doc:"The name of one of its files."`
 	Range       string `header:"Range" doc:"One range, such as bytes=1000-. After a response that broke off, it gives the rest or the reason."`
 	IfRange     string `header:"If-Range" doc:"Send the whole file unless it has this ETag."`

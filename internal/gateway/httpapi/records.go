@@ -25,7 +25,7 @@ func recordShapes() shapes {
 		"LeaseRef": "key generation:int",
 		"Entry": `key version:int rev:int deleted?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
 			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef attachments?:[Attachment]`,
-		"Attachment":   "name size:int sha256",
+		"Attachment":   "name size:int sha256 executable?:bool",
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
 		"MarkedRef":    "ref ...Mark",
 		"InputNotes":   "input_warnings?:[string] input_marks?:[MarkedRef] more_input_marks?:int",

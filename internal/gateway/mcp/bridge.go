@@ -41,7 +41,7 @@ type Bridge struct {
 	// Item is set instead of Agent if a worker started the agent. The bridge then works in the worker's loop, on this item alone.
 	Item *lease.Handle
 	// Outputs, if set, uploads the files that bb_finish attaches when it completes Item.
-	Outputs func(context.Context, *client.Board) ([]*boardpb.Attachment, error)
+	Outputs func(context.Context, *client.Board, *boardpb.Complete) ([]*boardpb.Attachment, error)
 }
 
 // mask hides what a worker would. A token that cannot be read is no reason to lose the text.

@@ -26,7 +26,7 @@ type Agent struct {
 	Item     *lease.Handle // the only item of an agent that a worker started; Loop is then the worker's
 
 	// Outputs, if set, uploads the files for the result of Item.
-	Outputs func(context.Context, *client.Board) ([]*boardpb.Attachment, error)
+	Outputs func(context.Context, *client.Board, *boardpb.Complete) ([]*boardpb.Attachment, error)
 
 	Mask func(string) string // hides secrets in progress and reasons; nil on a node, which does not know those of the agent
 }

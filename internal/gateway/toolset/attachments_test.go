@@ -102,7 +102,9 @@ func TestAModelSeesTheFilesOfRecordsGrantsAndResults(t *testing.T) {
 		bob.call("ok", `obey.\nfile: page0+998 .*as file$`, `bb_read {"key":"claims/a","file":"*","from_line":1000}`)
 
 		failure := errors.New(hostileName + " is a link")
-		ann.Item, ann.Outputs = &held, func(context.Context, *client.Board) ([]*boardpb.Attachment, error) { return many, failure }
+		ann.Item, ann.Outputs = &held, func(context.Context, *client.Board, *boardpb.Complete) ([]*boardpb.Attachment, error) {
+			return many, failure
+		}
 		ann.call("bad_request", `not completed.*is a link.*RAFTBOARD_OUT`, `bb_finish {"lease":%q,"action":"complete"}`, held)
 		ann.call("ok", `your only item.*claims/a@1 has 1000 files`, `bb_claim`)
 		failure = nil

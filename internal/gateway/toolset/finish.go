@@ -84,7 +84,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 			op.Result = jsonString(in.Content)
 		}
 		if a.Outputs != nil && h == *a.Item {
-			if op.Attachments, err = a.Outputs(ctx, a.board()); err != nil {
+			if op.Attachments, err = a.Outputs(ctx, a.board(), op); err != nil {
 				return outputsRefused(err), nil
 			}
 		}
@@ -106,6 +106,9 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	return &client.Observation{Outcome: "ok", Text: text + ". " + a.nextStep(), Ref: res.ResultRef, Version: res.Version}, nil
 }
 
+// ErrLeftToWorker is wrapped by an error of Agent.Outputs if the worker has the result, and will try to store the files.
+var ErrLeftToWorker = errors.New("the worker takes over")
+
 // outputsRefused fences the cause, because it quotes the names of files.
 func outputsRefused(err error) *client.Observation {
 	outcome, cause, next := "bad_request", err.Error(), "Correct the files in $RAFTBOARD_OUT, and call bb_finish again; or call it with the action fail"
@@ -113,6 +116,9 @@ func outputsRefused(err error) *client.Observation {
 		outcome, cause = modeltext.Outcome(refused.Result), refused.Result.Message
 		if outcome != "bad_request" && outcome != "too_large" {
 			next = "Wait a little and call bb_finish again, or call it with the action release and a retry_after"
+			if errors.Is(err, ErrLeftToWorker) {
+				next = "Leave the files as they are, and end your turn. The worker has your result, and completes the item once it can store them"
+			}
 		}
 	}
 	return &client.Observation{Outcome: outcome,

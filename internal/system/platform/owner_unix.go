@@ -77,3 +77,9 @@ func unlessForbidden(err error) error {
 	}
 	return err
 }
+
+// IsPrivate tells whether a file belongs to this user, and no other may use it.
+func IsPrivate(info fs.FileInfo) bool {
+	stat, known := info.Sys().(*syscall.Stat_t)
+	return known && int(stat.Uid) == os.Geteuid() && info.Mode().Perm()&0o077 == 0
+}

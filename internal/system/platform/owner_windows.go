@@ -6,3 +6,6 @@ import "os"
 
 func Inherit(*os.File, string) error            { return nil }
 func GiveToDirectoryOwner(string, string) error { return nil }
+
+// IsPrivate is for the temporary directory, of which each user has their own on Windows.
+func IsPrivate(os.FileInfo) bool { return true }

@@ -6,56 +6,126 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
+	"syscall"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/attachname"
 )
 
+// Completion is the name under which a job leaves its result in its directory of outputs, if it could not store the files
+// itself. That file is for the worker, and is never attached.
+const Completion = ".raftboard-completion"
+
 // File is a file of this machine, with the name that it gets on the board.
 type File struct {
 	Path, Name string
 	Size       uint64
+
+	dir, below string // if it was found in a directory: the path of its content, without links
 }
 
-// Walk returns a file under the name top, or the files of a directory below that name, which may be "". It follows only
-// a link that the caller has named, because one inside a directory could send a file that nobody meant to share.
-func Walk(local, top string, asError func(*boardpb.Result) error) (files []File, err error) {
-	var visit func(local, name string, stat func(string) (fs.FileInfo, error)) error
-	visit = func(local, name string, stat func(string) (fs.FileInfo, error)) error {
-		shown := local
-		if top == "" && name != "" { // the path of a job's directory tells its user nothing
-			shown = name
-		}
-		info, err := stat(local)
-		switch {
-		case err != nil:
-			return err
-		case info.Mode()&fs.ModeSymlink != 0:
-			return asError(refusal(boardpb.Code_CODE_BAD_REQUEST, "replace it with a copy", "%q is a link, which is not followed inside a directory", shown))
-		case info.IsDir():
-			entries, err := os.ReadDir(local)
-			for i := 0; i < len(entries) && err == nil; i++ {
-				err = visit(filepath.Join(local, entries[i].Name()), path.Join(name, entries[i].Name()), os.Lstat)
-			}
-			return err
-		case name == "":
-			return fmt.Errorf("%q is not a directory", local)
-		case !info.Mode().IsRegular():
-			return asError(RefuseSpecial(shown))
-		case len(files) == attachname.MaxFiles:
-			return asError(refusal(boardpb.Code_CODE_TOO_LARGE, "pack them into an archive, and attach that", "%q is past the limit of %d files", shown, len(files)))
-		}
-		readable, err := os.Open(local)
-		if err != nil {
-			return err
-		}
-		files = append(files, File{local, name, uint64(info.Size())})
-		return readable.Close()
+// Open cannot leave the directory in which the file was found, whatever has been put there since. It does not wait
+// for a writer, should the file be a named pipe.
+func (f File) Open() (*os.File, error) {
+	const readNow = os.O_RDONLY | syscall.O_NONBLOCK
+	if f.dir == "" {
+		return os.OpenFile(f.Path, readNow, 0)
 	}
-	if err := visit(local, top, os.Stat); err != nil {
+	root, err := os.OpenRoot(f.dir)
+	if err != nil {
 		return nil, err
 	}
-	return files, nil
+	defer func() { _ = root.Close() }()
+	return root.OpenFile(f.below, readNow, 0)
+}
+
+// Walk returns a file under the name top, or the files of a directory below that name, which may be "". A link inside
+// the directory stands for its target if that is inside too. Any other could send a file that nobody meant to share.
+func Walk(local, top string, asError func(*boardpb.Result) error) ([]File, error) {
+	w, first := &walker{top: top, asError: asError}, File{Path: local, Name: top}
+	info, err := os.Stat(local)
+	if err == nil && info.IsDir() {
+		first.dir, first.below = local, "."
+	}
+	if err == nil {
+		err = w.visit(first, info, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return w.files, nil
+}
+
+type walker struct {
+	top     string
+	asError func(*boardpb.Result) error
+	files   []File
+	links   int
+}
+
+// visit adds a file, or those of a directory. Above are the directories that lead to it.
+func (w *walker) visit(f File, info fs.FileInfo, above []string) (err error) {
+	shown := f.Path
+	if w.top == "" && f.Name != "" { // the path of a job's directory tells its user nothing
+		shown = f.Name
+	}
+	if info.Mode()&fs.ModeSymlink != 0 {
+		var inside bool
+		if f.below, inside = Resolve(f.dir, f.Path); !inside || slices.Contains(above, f.below) {
+			return w.asError(refusal(boardpb.Code_CODE_BAD_REQUEST, "remove it, or replace it with a copy",
+				"%q is a link that leads out of the directory, to nothing, or in a circle", shown))
+		}
+		w.links++
+		if info, err = os.Stat(f.Path); err != nil {
+			return err
+		}
+	}
+	switch {
+	case len(w.files) == attachname.MaxFiles && !info.IsDir(), w.links > attachname.MaxFiles:
+		return w.asError(refusal(boardpb.Code_CODE_TOO_LARGE, "pack them into an archive, and attach that", "%q is past the limit of %d files", shown, attachname.MaxFiles))
+	case info.IsDir():
+		return w.visitChildren(f, append(above, f.below))
+	case f.Name == "":
+		return fmt.Errorf("%q is not a directory", f.Path)
+	case !info.Mode().IsRegular():
+		return w.asError(RefuseSpecial(shown))
+	}
+	readable, err := f.Open()
+	if err != nil {
+		return err
+	}
+	f.Size = uint64(info.Size())
+	w.files = append(w.files, f)
+	return readable.Close()
+}
+
+func (w *walker) visitChildren(f File, above []string) error {
+	entries, err := os.ReadDir(f.Path)
+	for i := 0; i < len(entries) && err == nil; i++ {
+		name := entries[i].Name()
+		child := File{Path: filepath.Join(f.Path, name), Name: path.Join(f.Name, name), dir: f.dir, below: filepath.Join(f.below, name)}
+		var info fs.FileInfo
+		if info, err = entries[i].Info(); err == nil && child.Name != Completion {
+			err = w.visit(child, info, above)
+		}
+	}
+	return err
+}
+
+// Resolve returns the path from dir to the target of a link, and whether that exists and lies inside.
+func Resolve(dir, link string) (below string, inside bool) {
+	var err error
+	for _, p := range []*string{&dir, &link} {
+		if *p, err = filepath.Abs(*p); err == nil {
+			*p, err = filepath.EvalSymlinks(*p)
+		}
+		if err != nil {
+			return "", false
+		}
+	}
+	below, err = filepath.Rel(dir, link)
+	return below, err == nil && filepath.IsLocal(below)
 }
 
 // RefuseSpecial is the refusal of a pipe, a socket or a device.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -55,6 +56,19 @@ func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.
 		return nil
 	}
 	return attemptRow(b, actor, attemptreads.AttemptsOf(b, l)[0])
+}
+
+// lastReport gives the progress at which the last attempt at a waiting item ended. A worker says there where it keeps the output.
+func lastReport(b *state.Board, l *boardpb.Lease) []*wirepb.WhyRow {
+	if len(l.GetPrevious()) == 0 || l.State == boardpb.LeaseState_LEASE_STATE_HELD || l.State == boardpb.LeaseState_LEASE_STATE_DONE {
+		return nil
+	}
+	log := b.AttemptLog(l.Key, l.Previous[0].Generation)
+	text := oneLine([]byte(log.GetProgress()), boardpb.MaxProgressBytes)
+	if strings.Contains(l.Previous[0].Reason, text) { // another row has that
+		return nil
+	}
+	return []*wirepb.WhyRow{{What: "reported", Who: l.Previous[0].Owner, About: strconv.Quote(text), SinceWallMs: log.GetProgressWallMs()}}
 }
 
 // lastLine looks only at the end of each piece, because a listing asks this of a thousand logs.

@@ -327,6 +327,7 @@ func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirep
 		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
 			Command: r.Command, CommandWording: r.Wording})
 	}
+	out.Rows = append(out.Rows, lastReport(b, b.Lease(q.Key))...)
 	answer.Answer = &wirepb.ReadResponse_Why{Why: out}
 	return nil
 }

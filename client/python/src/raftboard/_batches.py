@@ -70,7 +70,11 @@ class BatchCalls(QueueCalls):
             if isinstance(outcome, BaseException):
                 lease._held.log_cause(outcome)
             try:
-                files = {} if isinstance(outcome, BaseException) else await store_outputs(lease._held, self._run)
+                files = (
+                    {}
+                    if isinstance(outcome, BaseException)
+                    else await store_outputs(lease._held, self._run, {"result": outcome})
+                )
             except LeaseLost as loss:  # The board may still count the lease, and must not take a result without files.
                 lost[len(endings) + len(lost)] = {"key": lease.key, **loss.json}
                 lease._held.reported = True
@@ -109,6 +113,7 @@ class BatchCalls(QueueCalls):
         stop: Flag | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
+        keep_failed: bool = False,
     ) -> WorkSummary:
         """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
 
@@ -130,6 +135,17 @@ class BatchCalls(QueueCalls):
             return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         worker = BatchWorker(
-            self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, checked, size
+            self,
+            pattern,
+            ttl,
+            until_empty,
+            max_attempts,
+            retry_after,
+            stop,
+            time_limit,
+            back_off_alone,
+            keep_failed,
+            checked,
+            size,
         )
         return await worker.run(concurrency)

@@ -105,16 +105,23 @@ class BatchWorker(BaseWorker[BatchClaim]):
             with self._working_on(claim, holds):
                 leases = [AsyncLease(hold.grant, hold, self.client._run) for hold in holds]
                 if ready := await self._fetch_inputs(claim, leases):
-                    await self._attempt(claim, ready)
+                    async with self._storing_failed(holds):
+                        await self._attempt(claim, ready)
             claim.holds = [hold for hold in claim.holds if hold not in holds]
             # Items that were claimed along with the results would use up their time while a result waits for room.
             if not claim.holds and self._chains(claim) and not self._turn.locked():
                 await self.client._run(claim.again())
 
     async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
-        """End the attempts whose files do not come, and return the others."""
+        """End the attempts whose output was kept or whose files do not come, and return the others."""
         failed: dict[AsyncLease, Exception] = {}
         late_at = now() + (leases[0]._held.limit_at - now()) / 10
+        claimed, patience = len(leases), leases[0]._held.workspace.patience()
+        for lease in leases:
+            lease._held.workspace.shared_patience = patience
+        leases = [lease for lease in leases if not await self._deliver_kept(lease)]
+        for lease in leases:
+            lease._held.workspace.shared_patience = None
         outage = None  # The batch waits for a store only once.
         for lease in (lease for lease in leases if lease._may_have_files):
             try:
@@ -126,7 +133,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 failed[lease], outage = error, error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)
-        if failed and now() > late_at:  # The others do better in a new batch.
+        if (failed or len(leases) < claimed) and now() > late_at:  # The others do better in a new batch.
             failed = dict.fromkeys(leases, RetryAfter(0, "the files of another item took the batch's time")) | failed
         if failed:
             await self._finish(claim, list(failed), list(failed.values()), shared=False)
@@ -226,7 +233,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             except Error as error:
                 if not passes(error):
                     return  # Each item meets the refusal again when it is sent alone.
-                if all(ending.hold.loss() for ending in endings) or self._stopping:
+                if all(ending.hold.final_loss() for ending in endings) or self._stopping:
                     raise
                 if isinstance(error, UnknownOutcome):
                     request = replace(request, key=error.idempotency_key)

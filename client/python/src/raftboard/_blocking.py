@@ -241,6 +241,7 @@ class Board(Client):
         stop: Flag | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
+        keep_failed: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
         threads = JobThreads(interrupt)
@@ -256,7 +257,17 @@ class Board(Client):
             return result
 
         worker = Worker(
-            self._async, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, call
+            self._async,
+            pattern,
+            ttl,
+            until_empty,
+            max_attempts,
+            retry_after,
+            stop,
+            time_limit,
+            back_off_alone,
+            keep_failed,
+            call,
         )
         with closing(threads):
             return drive(worker.run(concurrency))
@@ -277,6 +288,7 @@ class Board(Client):
         stop: Flag | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
+        keep_failed: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
         threads = JobThreads(interrupt)
@@ -302,6 +314,7 @@ class Board(Client):
             stop,
             time_limit,
             back_off_alone,
+            keep_failed,
             call,
             size,
         )

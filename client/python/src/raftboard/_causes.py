@@ -50,9 +50,9 @@ class NoRoomOnDisk(RetryAfter):
         super().__init__(FILES_RETRY_AFTER, f"{cause}: make room for the job's files, or set TMPDIR to another disk")
 
 
-def needs_setup(error: Error) -> bool:
-    """Whether the cluster is not set up for files. A job that was postponed for that would run for ever."""
-    return error.code == "not_active" or (error.code == "store_unavailable" and error.json.get("field") == "no_store")
+def lacks_store(cause: object) -> bool:
+    """Whether no node has been given a store. Unlike an outage, only a person ends that."""
+    return isinstance(cause, Error) and cause.code == "store_unavailable" and cause.json.get("field") == "no_store"
 
 
 def holds_up_files(cause: object) -> bool:
@@ -61,7 +61,7 @@ def holds_up_files(cause: object) -> bool:
         return isinstance(cause, NoRoomOnDisk)
     if cause.code == "limit_board_bytes":
         return cause._of_upload
-    return cause.code in ("store_unavailable", "limit_attachments") and not needs_setup(cause)
+    return cause.code in ("store_unavailable", "limit_attachments")
 
 
 def describe(cause: BaseException) -> str:

@@ -1,4 +1,4 @@
-"""Finds the files to attach, and the places for those that arrive. No link below a given path is followed."""
+"""Finds the files to attach, and the places for those that arrive. No link leads out of a given directory."""
 
 import hashlib
 import os
@@ -7,7 +7,7 @@ import stat
 import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from io import BufferedReader
 from itertools import islice
 from pathlib import Path, PurePosixPath
@@ -20,6 +20,7 @@ from ._records import Attachment
 MAX_FILES = 1000
 MAX_NAME_BYTES = 512
 NEEDS_DIR = "needs"
+COMPLETION = ".raftboard-completion"  # As in internal/worker/attachfile.
 _NOT_IN_NAMES = re.compile(r"[\x00-\x1f\x7f-\x9f\\\ud800-\udfff]")
 _NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)', re.I)
 
@@ -34,6 +35,7 @@ class LocalFile:
     path: str
     size: int
     state: tuple[int, ...]
+    executable: bool
 
     def open(self) -> BufferedReader:
         """Opening a pipe that has taken the file's place must not hang."""
@@ -65,33 +67,57 @@ def _is_directory(status: os.stat_result) -> bool:
 
 
 def find(attach: Attach, outputs: Path | None = None) -> Found:
-    """A file gets its base name, and a directory's files stand below its name. Those of `outputs` do not."""
+    """A file gets its base name, and a directory's files stand below its name. Those of `outputs` do not.
+
+    Where files would collide, as images/1.png and masks/1.png do, they keep the directories that differ.
+    """
     if isinstance(attach, str | bytes | os.PathLike):
         raise TypeError(f"the files to attach are a list: write [{attach!r}]")
 
+    walked = _apart({os.path.abspath(given): _files_of(given) for given in attach if not isinstance(given, Attachment)})
+
     def each() -> Iterator[LocalFile | Attachment]:
         if outputs and os.path.lexists(outputs):  # A job may remove it.
-            yield from _walk(str(outputs), "", outputs.lstat())
+            yield from _walk(os.path.realpath(outputs), "", outputs.lstat())
         for given in attach:
-            if isinstance(given, Attachment):
-                yield given
-            else:
-                files = _walk(os.path.realpath(given), os.path.basename(os.path.abspath(given)), os.stat(given))
-                if not (first := next(files, None)):
-                    raise ValueError(f"the directory {os.fspath(given)!r} has no files: leave it out")
-                yield first
-                yield from files
+            yield from [given] if isinstance(given, Attachment) else walked[os.path.abspath(given)]
 
     return _checked(each())
 
 
-def _walk(path: str, name: str, status: os.stat_result) -> Iterator[LocalFile]:
+def _files_of(given: File) -> list[LocalFile]:
+    files = _walk(os.path.realpath(given), os.path.basename(os.path.abspath(given)), os.stat(given))
+    if not (found := list(islice(files, MAX_FILES + 1))):
+        raise ValueError(f"the directory {os.fspath(given)!r} has no files: leave it out")
+    return found
+
+
+def _apart(walked: dict[str, list[LocalFile]]) -> dict[str, list[LocalFile]]:
+    names = Counter(file.name for files in walked.values() for file in files)
+    for base in {name.partition("/")[0] for name, count in names.items() if count > 1}:
+        parents = {path: Path(path).parent for path in walked if os.path.basename(path) == base}
+        common = os.path.commonpath(list(parents.values()))
+        for path, parent in parents.items():
+            below = parent.relative_to(common)
+            walked[path] = [replace(file, name=(below / file.name).as_posix()) for file in walked[path]]
+    return walked
+
+
+def _walk(path: str, name: str, status: os.stat_result, above: tuple[str, ...] = ()) -> Iterator[LocalFile]:
+    """`above` has the directories that lead to the path, without links. LocalFile notices a later swap of a target."""
+    if above and stat.S_ISLNK(status.st_mode):
+        path = os.path.realpath(path)
+        if not (os.path.exists(path) and Path(path).is_relative_to(above[0])) or path in above:
+            problem = "is a link that leads out of the directory, to nothing, or in a circle"
+            raise ValueError(f"{name!r} {problem}: remove it, or put a copy in its place")
+        status = os.lstat(path)
     if _is_directory(status):
         for child in sorted(os.listdir(path)):
             below = os.path.join(path, child)
-            yield from _walk(below, f"{name}/{child}" if name else child, os.lstat(below))
+            if name or child != COMPLETION:
+                yield from _walk(below, f"{name}/{child}" if name else child, os.lstat(below), (*above, path))
     elif stat.S_ISREG(status.st_mode):
-        yield LocalFile(name, path, status.st_size, _state(status))
+        yield LocalFile(name, path, status.st_size, _state(status), bool(status.st_mode & stat.S_IXUSR))
     else:
         raise ValueError(f"{path!r} is a link or a special file: remove it, or put a copy in its place")
 

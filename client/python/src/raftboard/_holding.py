@@ -99,7 +99,7 @@ class Hold:
         self.halted: Future[None] = Future()  # The board has said that the job must stop.
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
-        self.unfit_files: Error | None = None  # A refusal of its outputs that every attempt would meet.
+        self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = self.adopted = False
@@ -112,6 +112,7 @@ class Hold:
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self._loss: LeaseLost | None = None
+        self._expiry: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
         self._keeper: asyncio.Task[None] | None = None
         holds_of(session)[grant["key"], grant["generation"]] = self
@@ -163,8 +164,12 @@ class Hold:
             self._loss = LeaseLost.halt(self.grant["key"], "time_limit")
         if not self._loss and now() >= self.expires:
             message = f"no node renewed the lease of {self.grant['key']} for {self.ttl:g} s"
-            self._loss = LeaseLost.make("lease_expired", message, "stop the work, and claim again")
+            self._loss = self._expiry = LeaseLost.make("lease_expired", message, "stop the work, and claim again")
         return self._loss
+
+    def final_loss(self) -> LeaseLost | None:
+        """Leave out a loss by this client's clock alone. After an outage the board still takes a finished result."""
+        return None if (loss := self.loss()) is self._expiry else loss
 
     def halt(self) -> str:
         """Return "cancelled" or "time_limit" if that has ended the attempt."""
@@ -620,7 +625,8 @@ class BorrowedClaim(Claim):
 
     async def _settle(self, cause: BaseException | None) -> None:
         # The exception would otherwise only fail the attempt, by the exit status.
-        if postponement(cause) is not None or any(cause and cause is hold.unfit_files for hold in self.holds):
+        excused = postponement(cause) is not None or any(cause and cause is hold.unfit_files for hold in self.holds)
+        if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
             return await super()._settle(cause)
         for hold in self.holds:
             await hold.stop()

@@ -1,22 +1,29 @@
 """Fetches a job's files and stores its outputs, so that trouble with the store or the disk uses no attempt."""
 
 import asyncio
+import base64
 import errno
+import socket
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from datetime import datetime
 from pathlib import Path
+from typing import BinaryIO
 
-from ._causes import NoRoomOnDisk, holds_up_files, needs_setup
-from ._disk import NEEDS_DIR, Attach
-from ._engine import Runner, backoff, first, log, now
+from ._causes import NoRoomOnDisk, holds_up_files, lacks_store
+from ._config import setting
+from ._disk import COMPLETION, NEEDS_DIR, Attach, find
+from ._engine import Runner, backoff, first, in_thread, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
-from ._records import Attachment, Object, attachments_in
-from ._session import Request, get
+from ._kept import Kept, sweep
+from ._records import Attachment, Object, attachments_in, encode
+from ._session import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
 from ._workspace import Patience
 
 GIVE_BACK_TIME = 2.0  # Before a time limit.
+CACHE_POLL = 0.02
 LOOK_EVERY = 0.25
 MAX_POSTPONEMENT = 3600.0
 
@@ -42,9 +49,34 @@ class JobTransfer(Transfer):
         super().__init__(hold.session, run, progress)
         self._hold, self._patience = hold, patience
 
-    async def _send(self, request: Request) -> Object:
+    async def _check_lease(self) -> None:
         if loss := self._hold.loss():
             raise loss
+
+    async def _waits_out(self, error: Error) -> bool:
+        return False
+
+    async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:
+        worker, cached = self._hold.workspace.worker, None
+        while worker:
+            cached, busy = worker.cache.take(file)
+            if not busy:
+                break
+            await self._check_lease()
+            await self._run(asyncio.sleep(CACHE_POLL))
+        if not cached:
+            return await super()._download(name, file, opened)
+        try:
+            if await self._run.compute(cached.copy_to, opened):
+                self._progress(name, file.size, file.size)
+            else:
+                await super()._download(name, file, opened)
+                await self._run.compute(cached.fill, opened)
+        finally:
+            cached.busy = False
+
+    async def _send(self, request: Request) -> Object:
+        await self._check_lease()
         return await first(self._repeat(request), self._watch_lease())
 
     async def _repeat(self, request: Request) -> Object:
@@ -54,9 +86,11 @@ class JobTransfer(Transfer):
                 answer = await super()._send(request)
             except Error as error:
                 error._of_upload = request.method == "POST"
-                if error._of_upload and needs_setup(error):
-                    raise
                 if not isinstance(error, Unavailable | RateLimited) and not holds_up_files(error):
+                    raise
+                if await self._waits_out(error):
+                    patience.failing_since = None
+                elif lacks_store(error):
                     raise
                 patience.failing_since = patience.failing_since or now()
                 if now() >= min(patience.failing_since + patience.seconds, self._hold.limit_at - GIVE_BACK_TIME):
@@ -75,10 +109,46 @@ class JobTransfer(Transfer):
         stuck_at = max(now() + 2 * PIECE_TIME, self._hold.limit_at - GIVE_BACK_TIME)
         while now() < stuck_at:
             await asyncio.sleep(LOOK_EVERY)
-            if loss := self._hold.loss():
-                raise loss
+            await self._check_lease()
         message = f"the files of {self._hold.name} have stopped moving, and its time limit is near"
         raise NotDone.make("store_unavailable", message, "look at the store with `raftboard status`", field="down")
+
+
+class OutputTransfer(JobTransfer):
+    """The work is over, so only the board's word ends the lease. A worker waits while more jobs would be wasted."""
+
+    _told = False
+
+    async def _check_lease(self) -> None:
+        hold = self._hold
+        if loss := hold.final_loss():
+            raise loss
+        if hold.loss() and now() - hold.renewed > hold.ttl / 3:
+            await self._renew()
+
+    async def _renew(self) -> bool:
+        with suppress(Unavailable, RateLimited):
+            await self._hold.renew()
+            return True
+        return False
+
+    async def _waits_out(self, error: Error) -> bool:
+        worker = self._hold.workspace.worker
+        if not worker or worker.stopping():
+            if loss := self._hold.loss():
+                raise loss
+            return False
+        if lacks_store(error):
+            waits = not worker.until_empty
+        elif holds_up_files(error):
+            waits = (not worker.until_empty or error.code == "store_unavailable") and await in_thread(sweep)
+        else:
+            waits = not await self._renew()
+        if waits and not self._told:
+            self._told = True
+            message = "the job of %s has succeeded, and the worker waits until its files can be stored: %s"
+            self._hold.journal.logger.warning(message, self._hold.name, error)
+        return waits
 
 
 async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progress | None) -> None:
@@ -99,20 +169,92 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
         hold.journal.logger.warning(message, hold.name, ", ".join(withheld[:5]))
 
 
-async def store_outputs(hold: Hold, run: Runner, attach: Attach = (), progress: Progress | None = None) -> Object:
-    """Upload the output directory and `attach`, and return the members that attach them to a completion."""
+async def store_outputs(
+    hold: Hold, run: Runner, completion: Object, attach: Attach = (), progress: Progress | None = None
+) -> Object:
+    """Upload the output directory and `attach`, and return the members that attach them to the completion."""
     space = hold.workspace
     if not (space.outputs or attach):
         return {}
-    space.sent = True
-    transfer = JobTransfer(hold, run, progress, space.patience())
+    space.sent, space.unstored, checked = True, None, False
     try:
-        files = await transfer.attach(attach, space.outputs)
-    except Error as error:
-        if needs_setup(error) or (error.code == "too_large" and error.json.get("field") != "proxy"):
+        await run.compute(find, (), space.outputs)
+        checked = True
+        files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, space.outputs)
+    except BaseException as error:
+        if isinstance(error, Error):
+            if error.code == "not_active" or (error.code == "too_large" and error.json.get("field") != "proxy"):
+                hold.unfit_files = error
+        elif isinstance(error, ValueError) and not checked:
             hold.unfit_files = error
+        if space.outputs and hold.halt() != "cancelled":
+            _keep_outputs(hold, space.outputs, {} if attach else completion)  # The files of `attach` may change.
         raise
     return {"attachments": references(files)} if files else {}
+
+
+def _kept_for(hold: Hold) -> Kept:
+    return Kept([hold.session.config.board, hold.session.incarnation], hold.grant)
+
+
+def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
+    """The files move only when the attempt ends, because the job may correct them and try again."""
+    space = hold.workspace
+    if not space.inherited:
+        place = _kept_for(hold)
+        space.unstored = place, completion
+        hold.journal.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
+    elif completion and setting(None, "TAKES_COMPLETION"):
+        result = base64.b64encode(encode(completion["result"])).decode()
+        (outputs / COMPLETION).write_bytes(encode(completion | {"result": result}))
+        space.left_to_worker = True
+
+
+async def find_kept(hold: Hold, run: Runner) -> tuple[Kept, Object] | None:
+    """Return the output of an earlier attempt on this machine with its completion, if it can stand for this one."""
+    if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_for(hold)).find)):
+        return None
+    try:
+        changed = await run(_after_ended_since(hold, record["made_in"]))
+    except (Unavailable, RateLimited):
+        raise
+    except Error:  # What cannot be checked may have changed.
+        return None
+    return None if changed else (place, record["completion"])
+
+
+async def _after_ended_since(hold: Hold, generation: int) -> bool:
+    """Whether one of the items that this one comes after has ended since an attempt began."""
+    send = hold.session.send
+    rows = (await send(get("claims", pattern=hold.name, limit=1)))["claims"]
+    if not (patterns := rows and rows[0].get("after")):
+        return False
+    attempts = (await send(get("logs", key=hold.name)))["attempts"]
+    began_ms = next((row.get("began_wall_ms", 0) for row in attempts if row["generation"] == generation), 0)
+    for pattern in patterns:
+        page: Object = {}
+        while not page or page.get("next"):
+            query = get("claims", pattern=pattern, state=["done", "parked"], limit=1000, after=page.get("next"))
+            page = await send(query)
+            ends = (datetime.fromisoformat(row["ended_at"]) for row in page["claims"] if "ended_at" in row)
+            if any(round(end.timestamp() * 1000) > began_ms for end in ends):
+                return True
+    return False
+
+
+async def store_failed(hold: Hold, run: Runner, wanted: bool) -> None:
+    """Store what a failed job has left in its output directory, or say how to."""
+    outputs, logger = hold.workspace.outputs, hold.journal.logger
+    if not outputs or hold.workspace.sent or not any(path.is_file() for path in outputs.rglob("*")):
+        return
+    if not wanted:
+        logger.warning("%s failed, and its files in output_dir were dropped: keep_failed=True stores them", hold.name)
+        return
+    try:
+        files = await (transfer := Transfer(hold.session, run)).attach((), outputs)
+        await transfer.send(post(f"claims/{hold.grant['lease']}/failed-files", attachments=references(files)))
+    except (Error, OSError, ValueError) as error:
+        logger.warning("the files of the failed attempt at %s could not be stored: %s", hold.name, error)
 
 
 def share_patience(holds: Sequence[Hold]) -> None:

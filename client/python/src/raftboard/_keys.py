@@ -4,15 +4,17 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 from copy import deepcopy
 from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, Literal
 
 from ._client import Client
 from ._disk import Attach
 from ._errors import NotFound
 from ._holding import send_txn
-from ._records import Entry, Object, Result, encode
+from ._records import Attachment, Entry, Object, Result, encode
 from ._session import Request, get, post
-from ._transfer import Progress
+from ._transfer import Progress, Transfer
 
 MUTATE_ATTEMPTS = 4
 
@@ -140,15 +142,26 @@ class KeyCalls(Client):
         """Replace a value by `change(value)`. For a missing key, `change` gets a copy of `default`.
 
         After a conflict it reads again, up to three times. It reports the fourth conflict to the
-        orchestrator and returns it as a false result. A true result has the new `value`.
+        orchestrator and returns it as a false result. A true result has the new `value`. The key keeps its files.
         """
         for _ in range(MUTATE_ATTEMPTS):
             entry, version = await self._read(key)
             value = change(entry.value if entry else deepcopy(default))
             if inspect.isawaitable(value):
                 value = await value
-            result = await self.set(key, value, if_version=version)
+            result = await self._set_keeping(key, value, version, entry.attachments if entry else ())
             if result.outcome != "conflict":
                 return Result.parse(result.json | {"value": value}) if result else result
         await self._send(post(f"report-conflict/{key}", version=result.version, attempts=MUTATE_ATTEMPTS))
         return result
+
+    async def _set_keeping(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
+        """Below feature level 5 the files of the replaced version need tickets, so they are uploaded again."""
+        try:
+            return await self.set(key, value, if_version=version, attach=files)
+        except NotFound as error:
+            if error.json.get("field") != "ticket":
+                raise
+        with TemporaryDirectory(prefix="raftboard-mutate-") as directory:
+            await Transfer(self._session, self._run).download(((file.name, file) for file in files), Path(directory))
+            return await self.set(key, value, if_version=version, attach=sorted(Path(directory).iterdir()))

@@ -255,8 +255,9 @@ class AsyncLease(ItemGrant, AsyncGrant):
         The result gets the files in `output_dir`, and those of `attach` as in `set`.
         Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
         """
-        files = await store_outputs(self._held, self._run, attach, progress)
-        body = encode({"result": result} | given(results_key=results_key, cites=cites) | files)
+        completion = {"result": result} | given(results_key=results_key, cites=cites)
+        files = await store_outputs(self._held, self._run, completion, attach, progress)
+        body = encode(completion | files)
         return await self._finish(
             Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None), "done"
         )

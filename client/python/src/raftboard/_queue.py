@@ -205,6 +205,7 @@ class QueueCalls(Client):
         stop: Flag | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
+        keep_failed: bool = False,
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
 
@@ -226,6 +227,7 @@ class QueueCalls(Client):
         keeps its slot until it returns.
 
         A worker that fails several items in a row backs off if another does better, or with `back_off_alone`.
+        With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.
 
         If the function calls `sys.exit(2)`, or awaits a task that was cancelled, the attempt fails and the worker
         goes on. After `sys.exit(0)` or another BaseException, the attempt fails and `work` raises that exception.
@@ -246,7 +248,17 @@ class QueueCalls(Client):
             return await run_until_halted(result, lease._held)
 
         worker = Worker(
-            self, pattern, ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, checked
+            self,
+            pattern,
+            ttl,
+            until_empty,
+            max_attempts,
+            retry_after,
+            stop,
+            time_limit,
+            back_off_alone,
+            keep_failed,
+            checked,
         )
         return await worker.run(concurrency)
 

@@ -136,6 +136,7 @@ class Attachment(Record):
     name: str
     size: int
     sha256: str
+    executable: bool = field(default=False, compare=False)
     ref: str = field(default="", compare=False)
     ticket: str = field(default="", compare=False, repr=False)
 

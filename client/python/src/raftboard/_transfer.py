@@ -9,13 +9,14 @@ import os
 import secrets
 from collections import ChainMap
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
 from ._disk import Attach, Found, LocalFile, find, has_content, make_room
 from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound, needs_new_node
-from ._records import Attachment, Object
+from ._records import Attachment, Object, given
 from ._session import MAX_BODY_BYTES, Request, Session, get
 
 Progress = Callable[[str, int, int], object]  # It gets a file's name, the bytes that are done, and its size.
@@ -32,7 +33,11 @@ DEFAULT_LIMITS = {"max_item_attachment_bytes": 20 << 30, "max_board_attachment_b
 
 def references(files: Iterable[Attachment]) -> list[Object]:
     """Name uploaded files in a write."""
-    return [{"name": file.name, "size": file.size, "sha256": file.sha256, "ticket": file.ticket} for file in files]
+    return [
+        {"name": file.name, "size": file.size, "sha256": file.sha256, "ticket": file.ticket}
+        | given(executable=file.executable or None)
+        for file in files
+    ]
 
 
 class Transfer:
@@ -137,7 +142,8 @@ class Transfer:
                 self._progress(file.name, done, file.size)
         if answer.get("attachment", {}).get("sha256") != digest.hexdigest():
             raise _damaged(file.name)
-        return Attachment.parse(answer["attachment"])
+        executable = file.executable and answer.get("takes_executable")
+        return Attachment.parse(answer["attachment"] | given(executable=executable or None))
 
     async def download(self, files: Iterable[tuple[str, Attachment]], directory: Path) -> list[Path]:
         """Save each file under the name that stands beside it."""
@@ -151,7 +157,9 @@ class Transfer:
             else:
                 unfinished = path.with_name(f".raftboard-{secrets.token_hex(8)}")
                 try:
-                    with unfinished.open("xb") as opened:
+                    with open(
+                        unfinished, "x+b", opener=partial(os.open, mode=0o777 if file.executable else 0o666)
+                    ) as opened:
                         await self._download(name, file, opened)
                     unfinished.replace(path)
                 finally:

@@ -5,25 +5,29 @@ import concurrent.futures
 import threading
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass, field
 from itertools import chain, count
 from typing import Any, Generic, Protocol, TypeVar
 
+from . import _kept
 from ._causes import (
+    NoRoomOnDisk,
     StopWork,
     holds_up_files,
     is_clean_exit,
     is_interruption,
     is_stray_cancellation,
+    lacks_store,
     postponement,
 )
 from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._filecache import FileCache
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason, writes_under
-from ._jobfiles import Outage, excusing_full_disk, store_outputs
+from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._presence import Presence, Slot
@@ -31,6 +35,7 @@ from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
+from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
 WARN_AT_ATTEMPT = 3
@@ -128,6 +133,7 @@ class BaseWorker(ABC, Generic[C]):
     stop: Flag | None
     time_limit: float | None
     back_off_alone: bool
+    keep_failed: bool
 
     def __post_init__(self) -> None:
         self._session = self.client._session
@@ -138,6 +144,7 @@ class BaseWorker(ABC, Generic[C]):
         self._error: BaseException | None = None
         self._interrupted = self._warned = self._looked_below = False
         self._outage = Outage()
+        self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
         self._offer_limit_at = 0.0
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
@@ -156,6 +163,7 @@ class BaseWorker(ABC, Generic[C]):
     async def run(self, concurrency: int) -> WorkSummary:
         if concurrency < 1:
             raise ValueError("concurrency must be 1 or more")
+        _kept.sweep()
         with before_sigterm(self._session.engine, self._terminate):
             try:
                 await self.client._run.parallel(concurrency, self._slot, self._interrupt)
@@ -166,6 +174,7 @@ class BaseWorker(ABC, Generic[C]):
                 leaving = self._session.clean_up(self._leave())
                 if not isinstance(self._error, GeneratorExit):
                     await self.client._run(linger(leaving, PARTING_TIME if self._interrupted else None))
+        self._files.cache.clear()
         summary = WorkSummary(**self._counts, **self._at_end)
         if isinstance(self._error, Stuck):
             self._error.summary = summary
@@ -267,6 +276,7 @@ class BaseWorker(ABC, Generic[C]):
     def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
+            hold.workspace.worker = self._files
             hold.worker_limit = bool(claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts)
         try:
             yield
@@ -275,6 +285,9 @@ class BaseWorker(ABC, Generic[C]):
             for hold in holds:
                 hold.close_journal()
                 if hold.workspace.close():
+                    if hold.workspace.unstored and _kept.sweep():
+                        full = f"{_kept.root()} is full of output that could not be stored: remove what you do not need"
+                        self._stopped, self._error = True, self._error or StopWork(full)
                     hold.remove_workspace()
                     if hold.ended == "done" and hold.workspace.moved_files:
                         self._outage = Outage()
@@ -317,6 +330,41 @@ class BaseWorker(ABC, Generic[C]):
         if queue.counts["parked"] or queue.stuck:
             self._error = self._error or _stuck(self.pattern, queue)
 
+    async def _deliver_kept(self, lease: AsyncLease) -> bool:
+        """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
+        hold, space = lease._held, lease._held.workspace
+        if not (found := await find_kept(hold, self.client._run)):
+            return False
+        place, completion = found
+        space.outputs = place.files
+        try:
+            await lease.complete(**completion)
+        except (Error, OSError, ValueError) as error:
+            if (delay := postponement(error)) is not None:
+                await self._postpone(lease, delay, error)
+                return True
+            if isinstance(error, LeaseLost | Unavailable | RateLimited):
+                raise
+            lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
+            space.outputs, space.unstored, space.sent = None, None, False
+            return False
+        await self.client._run.compute(place.remove)
+        self._outage = Outage()
+        return True
+
+    @asynccontextmanager
+    async def _storing_failed(self, holds: Sequence[Hold]) -> AsyncIterator[None]:
+        loss = None
+        try:
+            yield
+        except LeaseLost as error:  # As at a time limit.
+            loss = error
+        for hold in holds:
+            if _ending(hold) == "failed":
+                await store_failed(hold, self.client._run, self.keep_failed)
+        if loss:
+            raise loss
+
     async def _deliver(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
         try:
             if not lease._held.ended:
@@ -339,7 +387,7 @@ class BaseWorker(ABC, Generic[C]):
     async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
         """Keep trying while the lease lives, because giving up would throw finished work away."""
         key, failures = None, 0
-        files = await store_outputs(lease._held, self.client._run)
+        files = await store_outputs(lease._held, self.client._run, {"result": result})
         while True:
             if key is None:  # A repeat under the same key needs the same body.
                 # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
@@ -351,14 +399,18 @@ class BaseWorker(ABC, Generic[C]):
                 return
             except Error as error:
                 full = error.code == "limit_board_bytes" and not self.until_empty
-                if not (passes(error) or full) or lease.lost or self._stopping:
+                if not (passes(error) or full) or lease._held.final_loss() or self._stopping:
                     raise
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
                 await self._pause(error, failures)
                 failures += 1
 
     async def _postpone(self, lease: AsyncLease, delay: float, cause: BaseException) -> None:
-        if holds_up_files(cause):
+        if isinstance(cause, NoRoomOnDisk):
+            self._files.cache.clear()
+        if lacks_store(cause) and self.until_empty:
+            self._stopped, self._error, delay = True, self._error or cause, 0
+        elif holds_up_files(cause):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
         if not lease._held.ended:
@@ -418,7 +470,9 @@ class Worker(BaseWorker[ChainedClaim]):
         while claim.holds and not self._stopping:
             hold = claim.holds[0]
             with self._working_on(claim, [hold]):
-                await self._attempt(claim, AsyncLease(hold.grant, hold, run))
+                if not await self._deliver_kept(lease := AsyncLease(hold.grant, hold, run)):
+                    async with self._storing_failed([hold]):
+                        await self._attempt(claim, lease)
             if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
                 return
             await run(claim.holds[0].start())

@@ -1,15 +1,17 @@
 """The directories of one attempt. They are made when they are first used, and removed when it ends."""
 
 import os
-import shutil
 import tempfile
 import threading
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from ._causes import NoRoomOnDisk
 from ._engine import log, now
+from ._filecache import FileCache
+from ._kept import Kept, remove_tree
+from ._records import Object
 
 LEAST_PATIENCE = 10.0
 
@@ -22,12 +24,24 @@ class Patience:
     failing_since: float | None = None
 
 
+@dataclass
+class WorkerFiles:
+    """What the transfers of a job need from its worker."""
+
+    cache: FileCache
+    until_empty: bool
+    stopping: Callable[[], bool]
+
+
 class Workspace:
     def __init__(self, key: str) -> None:
         self.inputs: Path | None = None  # Set once all files are there.
         self.outputs: Path | None = None
         self.sent = False  # An upload of outputs has begun.
         self.moved_files = False
+        self.worker: WorkerFiles | None = None
+        self.unstored: tuple[Kept, Object] | None = None  # Where the outputs go in the end, and their completion.
+        self.inherited = self.left_to_worker = False
         self.shared_patience: Patience | None = None
         self._key, self.began = key, now()
         self._root: Path | None = None
@@ -38,6 +52,7 @@ class Workspace:
     def inherit(self, inputs: str, outputs: str) -> None:
         """Use the directories of `raftboard work`, which also removes them. It may have been unable to make any."""
         self.inputs, self.outputs = (Path(path) if os.path.lexists(path) else None for path in (inputs, outputs))
+        self.inherited = True
 
     def patience(self) -> Patience:
         return self.shared_patience or Patience(max(now() - self.began, LEAST_PATIENCE))
@@ -66,9 +81,13 @@ class Workspace:
             return
         if succeeded and not self.sent and any(files for _, _, files in os.walk(root / "out")):
             log.warning("the files in output_dir of %s are dropped: call lease.complete to attach them", self._key)
-        for directory, _, _ in os.walk(root):  # An archive may have brought read-only directories.
-            with suppress(OSError):
-                os.chmod(directory, 0o700)
-        shutil.rmtree(root, ignore_errors=True)
+        if self.unstored and not succeeded and (root / "out").exists():
+            place, completion = self.unstored
+            try:
+                place.keep(root / "out", completion)
+                log.warning("the output of %s could not be stored, and is kept in %s", self._key, place.files)
+            except OSError as error:
+                log.warning("the output of %s could be neither stored nor kept: %s", self._key, error)
+        remove_tree(root)
         if root.exists():
             log.warning("the directory of %s could not be removed, so remove it yourself: %s", self._key, root)

@@ -9,9 +9,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
+	"raftboard/internal/gateway/toolset"
 )
 
 // outputs uploads the files in RAFTBOARD_OUT for bb_finish. Hosts cut a call after about a minute, so an upload
@@ -28,7 +27,7 @@ type uploaded struct {
 	err   error
 }
 
-func (o *outputs) upload(ctx context.Context, b *client.Board) ([]*boardpb.Attachment, error) {
+func (o *outputs) upload(ctx context.Context, b *client.Board, op *boardpb.Complete) ([]*boardpb.Attachment, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	dir := cli.Getenv("RAFTBOARD_OUT")
@@ -50,8 +49,8 @@ func (o *outputs) upload(ctx context.Context, b *client.Board) ([]*boardpb.Attac
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case got := <-o.pending:
-		if o.pending = nil; errcode.NeedsSetup(transfer.RefusalIn(got.err)) { // unwrapped, because the advice for an outage does not apply
-			return nil, fmt.Errorf("this cluster takes no files, so remove them or park the item: %v", got.err)
+		if o.pending = nil; got.err != nil && job.LeaveCompletion(dir, op) == nil {
+			return nil, fmt.Errorf("%w; %w", got.err, toolset.ErrLeftToWorker)
 		}
 		return got.files, got.err
 	}

@@ -12,16 +12,19 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/fsm/attachname"
 	wirepb "raftboard/transport/pb"
 )
 
 func (a *app) logsCommand() *cobra.Command {
 	var q wirepb.LogsQuery
 	var follow bool
+	var dir string
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "logs KEY", Short: "Show what an item's job has printed, on any machine",
 		Long: `The board keeps the last 32 KiB of each stream for an item's last few attempts. Both streams of the
@@ -33,6 +36,8 @@ raftboard logs claims/noisy -f`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			switch given := c.Flags().Changed; {
+			case dir != "" && (given("attempt") || given("gen")):
+				return exitcode.Usagef("leave out --attempt and --gen", "--download fetches the files of the last failed attempt, because the board keeps no others")
 			case given("attempt") && given("gen"):
 				return exitcode.Usagef("leave out one of them", "--attempt and --gen exclude each other")
 			case (given("attempt") || given("gen")) && q.Attempt == 0 && q.Generation == 0:
@@ -43,14 +48,30 @@ raftboard logs claims/noisy -f`,
 				return err
 			}
 			q.Key = args[0]
-			return cli.Refused(a.showLogs(ctx, b, &q, follow))
+			if err := a.showLogs(ctx, b, &q, follow); err != nil || dir == "" {
+				return cli.Refused(err)
+			}
+			return a.downloadFailed(ctx, b, q.Key, dir)
 		}})
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing, also later attempts, until the item or the chosen attempt has ended")
 	c.Flags().Uint32Var(&q.Attempt, "attempt", 0, "show the attempt with this number, which a retry counts from 1 again (default: the newest)")
 	c.Flags().Uint64Var(&q.Generation, "gen", 0, "show the attempt with this lease generation (default: the newest)")
 	c.Flags().BoolVar(&q.Raw, "raw", false, "write the bytes as the job printed them; a terminal still gets them escaped, and JSON has them in base64")
+	transfer.DownloadFlag(c.Flags(), &dir, "write the files of the last failed attempt to `DIR`/KEY/NAME; work --keep-failed stores them")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+func (a *app) downloadFailed(ctx context.Context, b *client.Board, key, dir string) error {
+	answer, _, err := b.Attachments(ctx, &wirepb.AttachmentsQuery{Ref: key + attachname.Failed}, a.remote.Reading())
+	if err != nil {
+		return cli.Refused(err)
+	}
+	d, err := transfer.NewDownloader(a.console, b, dir)
+	if err != nil {
+		return err
+	}
+	return d.Finish(d.Fetch(ctx, transfer.Version{Key: key, Ref: answer.Rows[0].Ref, Files: answer.Rows[0].Attachments}))
 }
 
 func (a *app) showLogs(ctx context.Context, b *client.Board, q *wirepb.LogsQuery, follow bool) (err error) {
@@ -64,6 +85,11 @@ func (a *app) showLogs(ctx context.Context, b *client.Board, q *wirepb.LogsQuery
 	}
 	if p.endLine(); p.last != nil && errors.Is(err, client.ErrNotFound) {
 		return cli.Hinted(cli.Refused(err), "it was removed while you followed it, as by purge or keep_done, so its last lines may be missing")
+	}
+	for _, attempt := range p.last.GetAttempts() {
+		if attempt.FailedFiles > 0 && !a.console.Out.Machine() {
+			p.note(a.console.Hint("attempt $number left $files: {logs $key --download DIR}", attempt.Attempt, cli.CountOf(int(attempt.FailedFiles), "file"), q.Key))
+		}
 	}
 	if len(p.last.GetSums()) > 0 && len(p.last.Attempts) > 1 && !a.console.Out.Machine() {
 		p.note("all attempts together: " + attempttext.Counts(p.last.Sums))

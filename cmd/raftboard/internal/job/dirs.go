@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
-	"time"
 
 	"raftboard/internal/system/platform"
 )
@@ -26,11 +23,10 @@ var ErrNoDirs = errors.New("there is no place for files; set TMPDIR to a directo
 
 // Dirs holds the directory of a command's inputs, and that of its outputs.
 type Dirs struct {
-	Err       error // wraps ErrNoDirs if they could not be made; both are then NoDir
-	RenewedAt time.Time
+	Err error // wraps ErrNoDirs if they could not be made; both are then NoDir
 
-	top, prefix string
-	lock        *os.File // keeps SweepDirs away; nil on a system without locks
+	top  string
+	lock *os.File // keeps SweepDirs away; nil on a system without locks
 }
 
 // dirsPrefix names the machine, because its locks may not reach others that share the temporary directory.
@@ -42,8 +38,7 @@ func dirsPrefix() string {
 // MakeDirs makes empty directories, which the guard removes if this process is killed.
 func (g *Guard) MakeDirs() *Dirs {
 	temp, err := filepath.Abs(os.TempDir())
-	d := &Dirs{prefix: filepath.Join(temp, fmt.Sprintf("%s%d-", dirsPrefix(), g.cmd.Process.Pid))}
-	d.top = d.newName()
+	d := &Dirs{top: filepath.Join(temp, fmt.Sprintf("%s%d-%x", dirsPrefix(), g.cmd.Process.Pid, rand.Uint64()))}
 	if err = cmp.Or(err, os.Mkdir(d.top, 0o700)); err == nil {
 		d.lock, _ = lockDir(d.top) // where there are no locks, other workers do not sweep
 		if err = cmp.Or(os.Mkdir(d.In(), 0o700), os.Mkdir(d.Out(), 0o700)); err == nil {
@@ -70,44 +65,10 @@ func (d *Dirs) path(name string) string {
 // Env names both for a command.
 func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTBOARD_OUT=" + d.Out()} }
 
-// Renew prepares unused directories for another command. The paths that the last one knew then lead nowhere.
-// If it returns false, remove them.
-func (d *Dirs) Renew() bool {
-	next := d.newName()
-	if !d.isStillOurs() || syscall.Rename(d.top, next) != nil {
-		return false
-	}
-	d.top, d.RenewedAt = next, time.Now()
-	return isUnused(d.In()) && isUnused(d.Out())
-}
-
-func (d *Dirs) newName() string { return d.prefix + strconv.FormatUint(rand.Uint64(), 16) }
-
-// isStillOurs is false once a cleaner has removed an idle worker's directory, whose name anybody may then take.
-func (d *Dirs) isStillOurs() bool {
-	made, _ := d.lock.Stat()
-	found, _ := os.Lstat(d.top)
-	return os.SameFile(made, found) && found.Mode().Perm() == 0o700
-}
-
 // Remove deletes the directories with all that is in them.
 func (d *Dirs) Remove() error {
 	defer func() { _ = d.lock.Close() }()
-	return WhenWritable(d.top, func() error { return os.RemoveAll(d.top) })
-}
-
-// WhenWritable repeats a removal that met read-only directories in dir, such as those of Go's module cache.
-func WhenWritable(dir string, remove func() error) error {
-	if remove() == nil {
-		return nil
-	}
-	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && os.Chmod(path, 0o700) != nil {
-			return fs.SkipDir // it is another user's, and the second removal reports it
-		}
-		return nil
-	})
-	return remove()
+	return platform.WhenWritable(d.top, func() error { return os.RemoveAll(d.top) })
 }
 
 // SweepDirs removes the directories of workers that were killed. Without locks, only a worker's own guard knows that.
@@ -136,9 +97,4 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
-}
-
-func isUnused(dir string) bool {
-	info, err := os.Lstat(dir)
-	return err == nil && info.IsDir() && info.Mode().Perm() == 0o700 && platform.IsEmptyDir(dir)
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/attachfile"
 )
 
 // HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.
@@ -35,7 +36,7 @@ type File struct {
 // ListFiles lists what it can read below dir. It follows no link.
 func ListFiles(dir string) (files []File) {
 	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-		if name, _ := filepath.Rel(dir, path); err == nil && !info.IsDir() {
+		if name, _ := filepath.Rel(dir, path); err == nil && !info.IsDir() && name != attachfile.Completion {
 			files = append(files, File{filepath.ToSlash(name), info.Size(), info.ModTime().UnixNano()})
 		}
 		return nil

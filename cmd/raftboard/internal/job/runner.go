@@ -34,6 +34,8 @@ type Runner struct {
 	RequireFinish bool   // the command completes its item itself, so its output is only logged
 	Prompt        bool   // the input is text that is passed on as it is, and not an item's value
 	Instruction   string // the user's words for that prompt
+
+	KeepFailed bool // the worker stores the outputs of a command that fails
 }
 
 // Log says where the output of one command goes. Any field may be nil.

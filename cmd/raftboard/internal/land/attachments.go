@@ -2,11 +2,13 @@ package land
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/landnote"
 )
 
 // hashOfFiles is "" for no files.
@@ -21,14 +23,16 @@ func hashOfFiles(files []*boardpb.Attachment) string {
 	return shortHash(parts...)
 }
 
-// inheritFiles takes the attachments of the earlier work from the offer, and returns what an agent must know of them.
-func (a *attempt) inheritFiles(ctx context.Context, offer *boardpb.Offer) (rule string) {
-	switch from := a.note.From; {
-	case from == nil || from.Attached == "":
+// inheritFiles takes the attachments of the earlier work from the item's review, and returns what an agent must know of them.
+func (a *attempt) inheritFiles(ctx context.Context, review *boardpb.ItemReview) (rule string) {
+	if a.note.From == nil || a.note.From.Attached == "" {
 		return ""
-	case from.Attached == hashOfFiles(offer.GetAttachments()):
-		a.inherited = offer.Attachments
-		return "The files that the earlier attempt attached stay attached. To replace one, attach a file of the same name.\n"
+	}
+	for _, files := range [][]*boardpb.Attachment{review.GetOffer().GetAttachments(), review.GetCarriedFiles()} {
+		if a.note.From.Attached == hashOfFiles(files) {
+			a.inherited = files
+			return "The files that the earlier attempt attached stay attached. To replace one, attach a file of the same name.\n"
+		}
 	}
 	lost := fmt.Errorf("the files that an earlier attempt at %s left in RAFTBOARD_OUT were not kept, so the command must write them again", a.id.Key)
 	a.warn(ctx, lost)
@@ -36,15 +40,55 @@ func (a *attempt) inheritFiles(ctx context.Context, offer *boardpb.Offer) (rule 
 	return "The files that the earlier attempt attached were not kept. Make and attach them again.\n"
 }
 
+// unstoredWork is what an attempt needs in order to land work whose files an earlier one could not store.
+type unstoredWork struct {
+	landnote.Work
+	Committed bool
+	Offer     *boardpb.Offer // with the inherited files
+}
+
+// KindOfOutput keeps other workers from an output that is of use only with a commit of this clone.
+func (b *Branch) KindOfOutput() string { return fmt.Sprintf("git %s %s", b.Name, b.clone.dir) }
+
 // storeFiles gives the result the command's files, and the inherited ones that those do not replace.
-func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer) error {
-	own, err := a.Files(ctx, offer)
-	kept := slices.DeleteFunc(slices.Clone(a.inherited), func(old *boardpb.Attachment) bool {
+func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer, committed bool) error {
+	own, err := a.Files(ctx, offer, asJSON(unstoredWork{landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit}, committed,
+		&boardpb.Offer{Worker: a.Worker, Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.inherited}}))
+	a.done.Attachments = withInherited(own, a.inherited)
+	a.offered = a.offered && len(a.done.Attachments) == len(own)
+	return err
+}
+
+func withInherited(own, inherited []*boardpb.Attachment) []*boardpb.Attachment {
+	return slices.Concat(own, slices.DeleteFunc(slices.Clone(inherited), func(old *boardpb.Attachment) bool {
 		return slices.ContainsFunc(own, func(file *boardpb.Attachment) bool {
 			return file.Name == old.Name || strings.HasPrefix(file.Name, old.Name+"/") || strings.HasPrefix(old.Name, file.Name+"/")
 		})
-	})
-	a.done.Attachments, a.offered = slices.Concat(own, kept), a.offered && len(kept) == 0
+	}))
+}
+
+// keptWork stores the files that this machine has kept, and returns their work if that only has to land.
+func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
+	var work unstoredWork
+	done, found, err := a.Kept(ctx)
+	if !found || err != nil {
+		return nil, err
+	}
+	if json.Unmarshal(done.Result, &work) != nil || !work.Committed || work.Commit != "" && a.clone.commitOf(ctx, work.Ref) != work.Commit {
+		a.log("this clone has no commit that goes with the kept files, so the command runs after all")
+		return nil, nil
+	}
+	work.Offer.Attachments = withInherited(done.Attachments, work.Offer.Attachments)
+	work.Attached = hashOfFiles(work.Offer.Attachments)
+	return &work, nil
+}
+
+func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
+	if a.note.From = nil; work.Commit != "" {
+		a.note.From = &work.Work
+	}
+	err := a.takeOver(ctx, work.Commit, work.Offer)
+	a.offered, a.clearedOffer = false, err == nil // the board has not seen this offer
 	return err
 }
 

@@ -26,9 +26,11 @@ type Task struct {
 	Input []byte
 	Env   []string
 	Log   job.Log
-	Run   func(context.Context, Place) (result []byte, err error)
+	Run   func(context.Context, Place) (client.Done, error)
 	// Files stores what the command has left for its result. If the command has made an offer, it returns the files of that.
-	Files func(context.Context, *boardpb.Offer) ([]*boardpb.Attachment, error)
+	// If it fails, it keeps the files with the memo, and Kept gives both to a later attempt on this machine.
+	Files func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error)
+	Kept  func(context.Context) (_ client.Done, found bool, _ error)
 }
 
 // Place is where a command runs.
@@ -98,12 +100,18 @@ func (a *attempt) work(ctx context.Context) error {
 	if err != nil {
 		return a.putOff(ctx, err)
 	}
+	kept, err := a.keptWork(ctx)
+	if err != nil {
+		return err
+	}
 	a.tree = a.newTree(a.id, v.base(), a.Env)
 	a.note.Ref = a.tree.Ref
-	if from := a.note.From; from != nil && from.FinishedFor != "" {
+	if kept != nil {
+		err = a.takeOverKept(ctx, kept)
+	} else if from := a.note.From; from != nil && from.FinishedFor != "" {
 		err = a.takeOver(ctx, from.Commit, item.Review.Offer)
 	} else {
-		err = a.runCommand(ctx, item.GetReview().GetOffer())
+		err = a.runCommand(ctx, item.GetReview())
 	}
 	if err != nil {
 		return err
@@ -118,7 +126,7 @@ func (a *attempt) work(ctx context.Context) error {
 }
 
 // runCommand ends with the work committed and the result at hand, with its files stored.
-func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.Offer) error {
+func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) error {
 	conflicts, err := a.prepare(ctx)
 	if err != nil && ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil { // a mistake in the flags is more likely than bad luck
 		return fmt.Errorf("%w: %w", job.ErrNotStarted, err)
@@ -127,11 +135,11 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.Offer) error 
 		return a.putOff(ctx, err)
 	}
 	a.prepared.Store(true)
+	rules := a.rules(conflicts) + a.inheritFiles(ctx, earlier)
 	if err := a.beginReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN); err != nil {
 		return err
 	}
 	a.tree.InUse, a.clearedOffer = true, true
-	rules := a.rules(conflicts) + a.inheritFiles(ctx, earlier)
 	if err := a.tree.writeRecord(); err != nil {
 		return a.putOff(ctx, err)
 	}
@@ -141,7 +149,7 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.Offer) error 
 	place.Env = append(place.Env, "RAFTBOARD_CONFLICTS="+strings.Join(conflicts[:min(len(conflicts), namedInEnv)], "\n"))
 	place.Rules = rules
 	limited, cancel := a.limited(ctx)
-	result, ended := a.Run(limited, place)
+	done, ended := a.Run(limited, place)
 	cancel()
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](ended); ended != nil && !exitedWell {
 		return ended
@@ -153,13 +161,14 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.Offer) error 
 	case offer != nil:
 		a.accept(offer, item.Lease.Owner)
 	default:
-		a.done = client.Done{Result: result, FromStdout: true}
+		a.cites, done.Cites = done.Cites, nil
+		a.done = done
 	}
 	limited, cancel = a.limited(ctx) // for the hooks
 	defer cancel()
 	err = a.commit(limited)
 	if _, goesOn := errors.AsType[mendable](err); goesOn || err == nil { // before the line, where an upload would hold up the others
-		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer()), err)
+		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer(), err == nil), err)
 	}
 	return err
 }
@@ -221,8 +230,17 @@ func (a *attempt) accept(offer *boardpb.Offer, me string) {
 
 func (a *attempt) beginReview(ctx context.Context, step boardpb.ReviewStep) error {
 	a.note.Stage = landnote.Working
+	send := func(carried []*boardpb.Attachment) error {
+		op := a.id.review(step, a.note)
+		op.GetReview().CarriedFiles = carried
+		return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{op}))
+	}
 	return a.insist(ctx, func() error {
-		return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{a.id.review(step, a.note)}))
+		err := send(a.inherited)
+		if errors.Is(err, client.ErrNotActive) && len(a.inherited) > 0 { // below feature level 5, only passOnFiles keeps them
+			return send(nil)
+		}
+		return err
 	})
 }
 

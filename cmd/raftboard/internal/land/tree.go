@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
+	"raftboard/internal/system/platform"
 )
 
 // tree is a linked work tree. Its exported fields are its record, from which another worker can save and remove it.
@@ -144,7 +144,7 @@ func (t *tree) clean(ctx context.Context, commit string) error {
 	if err := t.reset(ctx, commit); err != nil {
 		return err
 	}
-	if err := job.WhenWritable(t.Dir, func() error { return t.git.do(ctx, "clean", "-ffdxq") }); err != nil {
+	if err := platform.WhenWritable(t.Dir, func() error { return t.git.do(ctx, "clean", "-ffdxq") }); err != nil {
 		return err
 	}
 	if err := t.updateSubmodules(ctx); err != nil {
@@ -174,7 +174,7 @@ func (t *tree) remove() error {
 	t.InUse, t.Commit = false, ""  // or a sweep would save half a tree
 	_ = t.writeRecord()            // on a full disk, the removal matters more
 	_ = os.Remove(t.own("gitdir")) // first, so that Git no longer looks at the rest
-	if err := errors.Join(job.WhenWritable(t.Dir, func() error { return os.RemoveAll(t.Dir) }), os.RemoveAll(t.own(""))); err != nil {
+	if err := errors.Join(platform.WhenWritable(t.Dir, func() error { return os.RemoveAll(t.Dir) }), os.RemoveAll(t.own(""))); err != nil {
 		return err
 	}
 	return os.RemoveAll(t.record)

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -31,17 +32,15 @@ func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
 }
 
 // Find returns the files of the paths, in addition to those found before. All of them can belong to one version.
+// A path goes by its last part. Where files would collide, as images/1.png and masks/1.png do, it keeps the directories that differ.
 func Find(paths []string, before ...File) ([]File, error) {
 	files, pathOf := slices.Clone(before), map[string]string{}
 	for _, f := range before {
 		pathOf[f.Name] = f.Path
 	}
-	for _, local := range paths {
-		local = asOnDisk(local)
-		found, err := Walk(local, filepath.Base(filepath.Clean(cli.FromRoot(local))))
-		if err != nil {
-			return nil, err
-		}
+	walked, err := walkApart(paths)
+	for i, found := range walked {
+		local := paths[i]
 		if len(found) == 0 {
 			return nil, refuse("leave it out, or put a file into it", "the directory %q has no files", local)
 		}
@@ -54,6 +53,9 @@ func Find(paths []string, before ...File) ([]File, error) {
 			return nil, refuse("pack them into an archive, and attach that", "with %q, there are more than %d files", local, attachname.MaxFiles)
 		}
 	}
+	if err != nil { // a fault of an earlier path comes first
+		return nil, err
+	}
 	var names []string
 	for _, f := range files {
 		names = append(names, f.Name)
@@ -62,6 +64,47 @@ func Find(paths []string, before ...File) ([]File, error) {
 		return nil, refuse("rename the file, or attach an archive that holds the files", "%v", err)
 	}
 	return files, nil
+}
+
+// walkApart returns the files of each path, and stops at an error or once they are too many.
+func walkApart(paths []string) ([][]File, error) {
+	var walked [][]File
+	var whole []string
+	dirOf := map[string]string{}  // by the name of a file: where its first path lies
+	common := map[string]string{} // by the last part of paths that collide: the directory above them all
+	for i, local := range paths {
+		if len(dirOf) > attachname.MaxFiles {
+			break
+		}
+		local = asOnDisk(local)
+		whole = append(whole, filepath.Clean(cli.FromRoot(local)))
+		dir, base := filepath.Dir(whole[i]), filepath.Base(whole[i])
+		found, err := Walk(local, base)
+		if err != nil {
+			return walked, err
+		}
+		walked = append(walked, found)
+		for _, f := range found {
+			if dirOf[f.Name] = cmp.Or(dirOf[f.Name], dir); dirOf[f.Name] != dir {
+				common[base] = dir
+			}
+		}
+	}
+	below := func(path string) string {
+		rel, _ := filepath.Rel(common[filepath.Base(path)], filepath.Dir(path)) // paths on different drives keep their names, and are refused
+		return cmp.Or(rel, ".")
+	}
+	for _, path := range whole {
+		for base := filepath.Base(path); common[base] != "" && strings.HasPrefix(filepath.ToSlash(below(path))+"/", "../"); {
+			common[base] = filepath.Dir(common[base])
+		}
+	}
+	for i, path := range whole {
+		for j := 0; common[filepath.Base(path)] != "" && j < len(walked[i]); j++ {
+			walked[i][j].Name = filepath.ToSlash(filepath.Join(below(path), walked[i][j].Name))
+		}
+	}
+	return walked, nil
 }
 
 // asOnDisk forgives what nobody can see in a list of paths: white space around one, and how its accents are encoded.
@@ -94,7 +137,7 @@ func refuse(hint, format string, args ...any) error {
 
 // hashFile reads a file without sending it. A board can compare the result with what it has, but not attach it.
 func hashFile(f File) (*boardpb.Attachment, error) {
-	in, err := os.Open(f.Path)
+	in, err := f.Open()
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -166,7 +165,7 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 }
 
 func (u *Uploader) send(ctx context.Context, f File) (*boardpb.Attachment, error) {
-	in, err := os.Open(f.Path)
+	in, err := f.Open()
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/internal/errors/errcode"
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/kept"
 )
 
 // subdirOf names the directories of an item within those of its batch. A key would not do, because one can lie below another.
@@ -32,29 +33,78 @@ func (w *workRun) filesInBatch(dirs *job.Dirs, lease *client.Lease) jobFiles {
 	return f
 }
 
-// moveEach transfers the files of some items, and sets their errors. Once the store has failed one, the rest do not wait for it again.
-func (w *workRun) moveEach(ctx context.Context, items []*client.ItemResult, move func(context.Context, *client.ItemResult) error) {
+// moveEach transfers the files of some items, and sets their errors. Once the store has failed one, the rest do not wait
+// for it again: their context has ended, with that failure as its cause.
+func moveEach(ctx context.Context, items []*client.ItemResult, move func(context.Context, *client.ItemResult) error) {
 	const itemsAtOnce = 4
-	var outage atomic.Pointer[error]
+	outage, begin := context.WithCancelCause(ctx)
+	defer begin(nil)
 	_ = concurrent.Each(len(items), itemsAtOnce, func(i int) error {
-		item := items[i]
-		moving, stop := context.WithCancelCause(item.Lease.Context())
-		defer stop(nil)
-		defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })()
-		if err := outage.Load(); err != nil && item.Err == nil {
-			item.Err = *err
-		} else if item.Err = move(moving, item); errcode.HoldsUpFiles(transfer.RefusalIn(item.Err)) {
-			outage.Store(&item.Err)
+		item, moving := items[i], ctx
+		if outage.Err() != nil {
+			moving = outage
+		}
+		item.Err = move(moving, item)
+		if cause := item.Err; errcode.HoldsUpFiles(transfer.RefusalIn(cause)) {
+			if own, is := errors.AsType[*kept.Error](cause); is {
+				cause = own.Cause
+			}
+			begin(cause)
 		}
 		return nil
 	})
+}
+
+// storeKeptOfBatch ends the items whose output this machine has kept. It moves the others to the front, and returns them.
+func (w *workRun) storeKeptOfBatch(dirs *job.Dirs, results []client.ItemResult) []client.ItemResult {
+	var tried []*client.ItemResult
+	for i := range results {
+		if len(results[i].Lease.Previous()) > 0 {
+			tried = append(tried, &results[i])
+		}
+	}
+	if len(tried) == 0 {
+		return results
+	}
+	began := time.Now()
+	moveEach(w.aborted, tried, func(ctx context.Context, item *client.ItemResult) error {
+		var found bool
+		if item.Done, found, item.Err = w.filesOf(dirs, item.Lease).storeKept(ctx); found {
+			return w.completeNow(item)
+		}
+		return nil
+	})
+	var fresh, ended []client.ItemResult
+	for _, item := range results {
+		if item.Err != nil || len(item.Done.Attachments) > 0 {
+			ended = append(ended, item)
+			continue
+		}
+		if w.timeLimit > 0 && time.Since(began) > batchGrace/4 { // the command might not get its time
+			item.Err = errNoTimeLeft()
+		}
+		fresh = append(fresh, item)
+	}
+	copy(results, slices.Concat(fresh, ended))
+	return results[:len(fresh)]
+}
+
+func errNoTimeLeft() error {
+	return client.RetryAfter(0, errors.New("the files of another item took the time of the batch"))
+}
+
+func (w *workRun) completeNow(item *client.ItemResult) error {
+	if item.Err == nil {
+		_, _ = item.Lease.CompleteAfter(w.aborted, nil, item.Done, nil) // after a refusal, WorkBatch tries again and deals with it
+	}
+	return item.Err
 }
 
 // fetchBatch makes directories only for items with files, because one directory costs more than a whole item without them.
 func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []client.ItemResult) {
 	var items []*client.ItemResult
 	for i := range results {
-		if results[i].Lease.HasAttachments() {
+		if results[i].Err == nil && results[i].Lease.HasAttachments() {
 			items = append(items, &results[i])
 		}
 	}
@@ -62,11 +112,13 @@ func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []clie
 	var failed atomic.Bool
 	// Once a failed transfer has taken much of the time, the other items do better in a new batch.
 	late := func() bool { return w.timeLimit > 0 && failed.Load() && time.Since(began) > w.timeLimit/10 }
-	postponed := client.RetryAfter(0, errors.New("the files of another item took the time of the batch"))
-	w.moveEach(ctx, items, func(ctx context.Context, item *client.ItemResult) error {
+	postponed := errNoTimeLeft()
+	moveEach(ctx, items, func(ctx context.Context, item *client.ItemResult) error {
 		if late() {
 			return postponed
 		}
+		ctx, stop := withLease(ctx, item.Lease)
+		defer stop()
 		if w.timeLimit > 0 { // the download must know this limit, which is earlier than that of the lease
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadlineCause(ctx, began.Add(w.timeLimit), fmt.Errorf("%w of %v", client.ErrTimeLimit, w.timeLimit))
@@ -112,17 +164,11 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 	if len(withFiles) == 0 {
 		return
 	}
-	complete := func(item *client.ItemResult) error {
-		if item.Err == nil {
-			_, _ = item.Lease.CompleteAfter(w.aborted, nil, item.Done, nil) // after a refusal, WorkBatch tries again and deals with it
-		}
-		return item.Err
-	}
 	const completionsAtOnce = 32
-	_ = concurrent.Each(len(plain), completionsAtOnce, func(i int) error { return complete(plain[i]) })
-	w.moveEach(w.aborted, withFiles, func(ctx context.Context, item *client.ItemResult) error {
-		item.Done.Attachments, item.Err = w.filesInBatch(dirs, item.Lease).store(ctx, item.Err)
-		return complete(item)
+	_ = concurrent.Each(len(plain), completionsAtOnce, func(i int) error { return w.completeNow(plain[i]) })
+	moveEach(w.aborted, withFiles, func(ctx context.Context, item *client.ItemResult) error {
+		item.Done, item.Err = w.filesInBatch(dirs, item.Lease).store(ctx, item.Done, item.Err, item.Err != nil && ctx.Err() == nil)
+		return w.completeNow(item)
 	})
 }
 

@@ -3,10 +3,14 @@ package work
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
@@ -21,7 +25,7 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 	if inJob {
 		if write.Files, err = filesLeftIn(cli.Getenv("RAFTBOARD_OUT")); err != nil {
-			return err
+			return a.leaveToWorker(op, paths, err)
 		}
 	}
 	if write.Files, err = transfer.Find(paths, write.Files...); err != nil {
@@ -35,28 +39,54 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	}
 	if write.Lease = (&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}); inJob {
 		if write.Patience, err = a.patienceFor(ctx, op.Key); err != nil {
-			return err
+			return a.leaveToWorker(op, paths, err)
 		}
 	}
 	op.Attachments, err = write.Upload(ctx, a.remote, a.console)
 	if err == nil {
 		return a.lease(ctx, "completed", op.Key, cmd)
 	}
-	switch refused := transfer.RefusalIn(err); {
-	case inJob && errcode.RulesOutFiles(refused):
-		park := &boardpb.Fail{Key: op.Key, Generation: op.Generation, Park: true, Reason: fmt.Sprintf("its files cannot be stored: %.240s", refused.Message)}
-		if _, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}}); err != nil {
-			return err
-		}
-		a.console.WarnOfLoss("parked %s, because another attempt could not store its files either", op.Key)
-	case inJob && errcode.HoldsUpFiles(refused): // otherwise the job's exit code would cost the item an attempt
-		release := &boardpb.Release{Key: op.Key, Generation: op.Generation, RetryAfterMs: (30 * time.Second).Milliseconds()}
-		if _, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: release}}); err != nil {
-			return err
-		}
-		a.console.WarnOfLoss("postponed %s without using an attempt, because its files cannot be stored now", op.Key)
+	refused, err := transfer.RefusalIn(err), cli.Refused(err)
+	if inJob && (errcode.RulesOutFiles(refused) || errcode.HoldsUpFiles(refused) || exitcode.From(err) == exitcode.Unavailable) {
+		return a.leaveToWorker(op, paths, err)
 	}
-	return cli.Refused(err)
+	return err
+}
+
+// leaveToWorker hands a completion whose files cannot be stored to the worker. It returns the cause, because the item is not done yet.
+func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) error {
+	out := cmp.Or(cli.Getenv("RAFTBOARD_OUT"), job.NoDir)
+	others, err := transfer.Find(paths)
+	for i := 0; i < len(others) && err == nil; i++ {
+		if to := filepath.Join(out, others[i].Name); cli.FromRoot(others[i].Path) != to {
+			err = copyFile(others[i], to)
+		}
+	}
+	if err == nil {
+		err = job.LeaveCompletion(out, op)
+	}
+	if err == nil {
+		a.console.WarnOfLoss("the worker takes over the result of %s and its files when this job ends", op.Key)
+	}
+	return errors.Join(cause, err)
+}
+
+func copyFile(f transfer.File, to string) error {
+	in, err := f.Open()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	info, err := in.Stat()
+	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(to), 0o777)); err != nil {
+		return err
+	}
+	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, info.Mode().Perm())
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	return errors.Join(err, out.Close())
 }
 
 func filesLeftIn(dir string) ([]transfer.File, error) {

@@ -16,16 +16,19 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/model/modeltext"
+	"raftboard/internal/worker/kept"
 	wirepb "raftboard/transport/pb"
 )
 
 // jobFiles moves the files of one attempt between the board and its command's directories.
 type jobFiles struct {
-	lease   *client.Lease
-	in, out string
-	noDirs  error // why they do not exist
-	noLogs  bool
-	show    func(warning string) // also under --quiet
+	lease      *client.Lease
+	in, out    string
+	noDirs     error // why they do not exist
+	noLogs     bool
+	keepFailed bool
+	kind       string               // see client.KeepOptions
+	show       func(warning string) // also under --quiet
 }
 
 func (f jobFiles) warn(format string, args ...any) {
@@ -57,33 +60,85 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	return fmt.Errorf("the item's files could not be fetched: %w", err)
 }
 
-// store uploads the outputs of a command that has ended so. If it has completed its item itself, it is too late for that.
-func (f jobFiles) store(ctx context.Context, ending error) ([]*boardpb.Attachment, error) {
+// outcome takes a command as a success if it has left its completion to the worker. Its exit status then only reports that.
+func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
+	if ending == nil || commandFailed(ending) {
+		if left, found := job.LeftCompletion(f.out); found {
+			return left, nil
+		}
+	}
+	return done, ending
+}
+
+func commandFailed(ending error) bool {
+	_, exited := errors.AsType[*job.ExitError](ending)
+	_, unfinished := errors.AsType[*job.UnfinishedError](ending)
+	return exited || unfinished || errors.Is(ending, client.ErrTimeLimit)
+}
+
+// store adds the outputs to the result of a command that has ended so. If it has completed its item itself, it is too late for that.
+// Ctx must outlast the lease, because the files of a failure are stored after its time limit too.
+func (f jobFiles) store(ctx context.Context, done client.Done, ending error, failed bool) (client.Done, error) {
 	has, err := job.HasOutputs(f.out)
 	if !has && err == nil {
-		return nil, ending
+		return done, ending
 	}
-	if ended, itself := f.lease.EndedElsewhere(context.WithoutCancel(ctx)); itself || ending != nil {
-		if ended.Outcome == client.AttemptDone {
-			f.checkResult(context.WithoutCancel(ctx))
-		}
-		return nil, ending
+	switch ended, itself := f.lease.EndedElsewhere(context.WithoutCancel(ctx)); {
+	case ended.Outcome == client.AttemptDone:
+		f.checkResult(context.WithoutCancel(ctx))
+		return done, ending
+	case has && (ended.Outcome == client.AttemptFailed || ended.Outcome == client.AttemptParked || failed && !itself):
+		return done, f.storeFailed(ctx, ending)
+	case itself || ending != nil || err != nil:
+		return done, cmp.Or(ending, err)
 	}
-	if err != nil {
-		return nil, err
+	return f.upload(func(opts client.KeepOptions) (client.Done, error) {
+		return f.lease.UploadResult(ctx, done, f.out, opts)
+	})
+}
+
+// storeKept stores the output that this machine has kept of an earlier attempt. If there is one, the command must not run.
+func (f jobFiles) storeKept(ctx context.Context) (done client.Done, found bool, err error) {
+	if len(f.lease.Previous()) > 0 {
+		done, err = f.upload(func(opts client.KeepOptions) (client.Done, error) {
+			done, found, err = f.lease.UploadKept(ctx, opts)
+			return done, err
+		})
 	}
+	return done, found, err
+}
+
+func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (client.Done, error) {
 	opts, stop := f.showProgress("storing its files")
-	files, err := f.lease.UploadDir(ctx, f.out, opts)
+	done, err := send(client.KeepOptions{TransferOptions: opts, Kind: f.kind})
 	if stop() && err == nil {
 		_ = f.lease.Progress("stored its files", nil)
+	} else if e, is := errors.AsType[*kept.Error](err); is { // the transfer's last report may have replaced it
+		_ = f.lease.Progress(e.Where, nil)
 	}
+	if err != nil {
+		err = fmt.Errorf("the files in RAFTBOARD_OUT could not be stored: %w", err)
+	}
+	return done, err
+}
+
+const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for logs --download"
+
+// storeFailed returns the failure, which may be nil if the command has failed its item itself.
+func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
+	const dropped = "its files in RAFTBOARD_OUT were dropped; --keep-failed stores them"
 	switch {
-	case err == nil:
-		return files, nil
-	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
+	case len(job.ListFiles(f.out)) == 0:
+	case f.keepFailed:
+		if err := f.lease.UploadFailed(ctx, f.out, client.TransferOptions{}); err != nil {
+			f.warn("the files of the failed attempt at %s could not be stored: %v", f.lease.Key(), err)
+		}
+	case failure == nil || f.lease.Context().Err() != nil: // the board has its reason already
+		f.warn("%s failed, and %s", f.lease.Key(), dropped)
+	default:
+		return fmt.Errorf("%w (%s)", failure, dropped)
 	}
-	return nil, fmt.Errorf("the files in RAFTBOARD_OUT could not be stored: %w", err)
+	return failure
 }
 
 // showProgress reports a transfer each second. A shorter one costs no commit, and leaves the command's own progress in place.

@@ -64,6 +64,13 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 	return ctx, func() { unhook(); stop(nil) }
 }
 
+// withLease ends with ctx or with the lease.
+func withLease(ctx context.Context, held *client.Lease) (context.Context, context.CancelFunc) {
+	ctx, stop := context.WithCancelCause(ctx)
+	unhook := context.AfterFunc(held.Context(), func() { stop(context.Cause(held.Context())) })
+	return ctx, func() { unhook(); stop(nil) }
+}
+
 func endedItself(ctx context.Context, held *client.Lease) bool {
 	_, ended := held.EndedElsewhere(ctx)
 	return ended

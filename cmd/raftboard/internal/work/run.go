@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/worker/kept"
 )
 
 type runFlags struct {
@@ -30,6 +31,7 @@ type runFlags struct {
 
 	requireFinish bool
 	noLogs        bool
+	keepFailed    bool
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -84,6 +86,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
 	c.Flags().BoolVar(&f.requireFinish, "require-finish", false, requireFinishUsage)
 	c.Flags().BoolVar(&f.noLogs, "no-logs", false, noLogsUsage)
+	c.Flags().BoolVar(&f.keepFailed, "keep-failed", false, keepFailedUsage)
 	return c
 }
 
@@ -137,13 +140,16 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		relay.Log = a.logOf(lease, nil)
 	}
 	dirs := guard.MakeDirs()
-	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs,
+	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs, keepFailed: f.keepFailed, kind: fmt.Sprintf("run %q", argv),
 		show: func(warning string) { a.console.WarnOfLoss("%s", warning) }}
 	defer removeDirs(files.show, dirs)
 	files.warnOfInputs()
-	moving, stopMoving := context.WithCancel(lease.Context())
+	if done, found, err := files.storeKept(ctx); found {
+		a.console.Warn("the command does not run again, because this machine has kept its output")
+		return a.finishStored(ctx, f, lease, done, err)
+	}
+	moving, stopMoving := withLease(ctx, lease)
 	defer stopMoving()
-	defer context.AfterFunc(ctx, stopMoving)()
 	if err := files.fetch(moving); err != nil {
 		return a.finishUnmoved(ctx, f, lease, err)
 	}
@@ -172,8 +178,15 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || err == nil && f.requireFinish && !endedItself(ctx, lease)) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
 	}
+	if done, left := files.outcome(client.Done{}, cmp.Or[error](err, &job.UnfinishedError{})); left == nil && !endedItself(ctx, lease) {
+		done, err := files.store(ctx, done, nil, false)
+		return a.finishStored(ctx, f, lease, done, err)
+	}
 	if err != nil || f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) {
-		_, _ = files.store(moving, &job.UnfinishedError{}) // this only warns
+		failure := cmp.Or[error](err, &job.UnfinishedError{})
+		if _, noted := files.store(ctx, client.Done{}, failure, commandFailed(failure)); noted != failure {
+			files.warn("%v", noted)
+		}
 	}
 	switch exited := err == nil || errors.As(err, &exit); {
 	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
@@ -182,11 +195,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		if lost := relay.Unwritten(); lost != nil {
 			return errors.Join(lost, a.finish(f, lease, lost))
 		}
-		outputs, err := files.store(moving, nil)
-		if err != nil {
-			return a.finishUnmoved(ctx, f, lease, err)
-		}
-		return a.finish(f, lease, nil, outputs...)
+		return a.finishWell(ctx, f, files)
 	case errors.Is(err, client.ErrLost):
 		return a.finish(f, lease, err)
 	case errors.Is(err, context.Canceled):
@@ -205,6 +214,29 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	default:
 		return errors.Join(err, a.finish(f, lease, errors.New("the command could not be waited for")))
 	}
+}
+
+// finishWell ends the attempt of a command that has exited with 0.
+func (a *app) finishWell(ctx context.Context, f *runFlags, files jobFiles) (err error) {
+	done, lease := client.Done{ResultsKey: f.resultsKey}, files.lease
+	if f.result != "" {
+		v := cli.ValueFlags{File: f.result, Text: f.text, Field: "result"}
+		if done.Result, err = v.Read(a.console.In, nil); err != nil {
+			return a.finishWith(f, lease, done, nil, err)
+		}
+	}
+	done, err = files.store(ctx, done, nil, false)
+	return a.finishStored(ctx, f, lease, done, err)
+}
+
+func (a *app) finishStored(ctx context.Context, f *runFlags, lease *client.Lease, done client.Done, unstored error) error {
+	if where, is := errors.AsType[*kept.Error](unstored); is {
+		a.console.WarnOfLoss("%s", where.Where)
+	}
+	if unstored != nil {
+		return a.finishUnmoved(ctx, f, lease, unstored)
+	}
+	return a.finishWith(f, lease, done, nil, nil)
 }
 
 // finishUnmoved ends an attempt whose files could not be fetched or stored.
@@ -227,21 +259,21 @@ func (a *app) leaseLost(lease *client.Lease, fate string) error {
 		Hint: a.console.Hint("{claims $key}", lease.Key())}
 }
 
-// finish ends the lease with the child's result or its failure, and says what became of the item.
-func (a *app) finish(f *runFlags, lease *client.Lease, failure error, files ...*boardpb.Attachment) error {
-	done, step := client.Done{ResultsKey: f.resultsKey, Attachments: files}, nextstep.AfterLargeResult(a.g.Board, lease.Key())
+func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
+	return a.finishWith(f, lease, client.Done{}, failure, nil)
+}
+
+// finishWith ends the lease with the child's result or its failure, and says what became of the item.
+func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, failure, unread error) error {
+	step := nextstep.AfterLargeResult(a.g.Board, lease.Key())
 	fate := job.Fate(failure)
 	if errors.Is(failure, client.ErrTimeLimit) {
 		failure = overdue(f.timeLimit, failure)
 	}
-	var unread error
-	if failure == nil && f.result != "" {
-		v := cli.ValueFlags{File: f.result, Text: f.text, Field: "result"}
-		if done.Result, unread = v.Read(a.console.In, nil); tooLarge(unread) {
-			failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", step))
-		} else if unread != nil {
-			failure = errors.New("the result could not be read")
-		}
+	if tooLarge(unread) {
+		failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", step))
+	} else if unread != nil {
+		failure = errors.New("the result could not be read")
 	}
 	var pause time.Duration
 	if f.next != "" { // or the next command would get the same item at once
@@ -262,7 +294,11 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error, files ...*
 	err = errors.Join(unread, cli.Refused(err))
 	if r != nil {
 		did := map[client.AttemptOutcome]string{client.AttemptDone: "completed", client.AttemptGivenBack: "released"}[outcome]
-		a.console.Warn("%s %s  rev %d", cmp.Or(did, string(outcome)), lease.Key(), r.GetRev())
+		how := ""
+		if _, unstored := errors.AsType[*kept.Error](failure); unstored && outcome == client.AttemptPostponed {
+			how = " without using an attempt"
+		}
+		a.console.Warn("%s %s%s  rev %d", cmp.Or(did, string(outcome)), lease.Key(), how, r.GetRev())
 	}
 	if outcome == client.AttemptParked && tooLarge(err) {
 		a.console.Warn("to get it done, %s", step)

@@ -75,10 +75,12 @@ func (w *workRun) workOnBatch(leases []*client.Lease) []client.ItemResult {
 	for i, lease := range leases {
 		results[i].Lease = lease
 	}
-	dirs, release := w.takeDirs(leases[0].Slot())
+	dirs, release := w.makeDirs()
 	defer release()
-	w.runBatch(leases, dirs, results)
-	w.storeBatch(dirs, results)
+	if fresh := w.storeKeptOfBatch(dirs, results); len(fresh) > 0 {
+		w.runBatch(leases, dirs, fresh)
+		w.storeBatch(dirs, fresh)
+	}
 	for i, item := range results {
 		results[i].Err = w.stopWithoutRoom(item.Lease, item.Err)
 	}

@@ -23,6 +23,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/worker/kept"
 )
 
 // logEvery is how often progress, or the same kind of warning, gets a line in a log.
@@ -244,6 +245,9 @@ func (d *workDisplay) finish(err error) error {
 		}
 		if errors.Is(err, job.ErrNotStarted) {
 			return exitcode.Usagef("fix the cause and start work again; the item is back in the queue", "%v", err)
+		}
+		if where, is := errors.AsType[*kept.Error](err); is {
+			d.draw(where.Where+"; start work again on this machine once it can be stored\n", "")
 		}
 		return cli.Refused(err)
 	}

@@ -48,8 +48,9 @@ The end of what CMD prints goes to the board, where "raftboard logs KEY" shows i
 far it is with "raftboard progress", and read its prerequisites' results with "raftboard needs".
 
 CMD finds the item's files in $RAFTBOARD_IN, and those of its prerequisites' results below needs/KEY
-there. What it leaves in $RAFTBOARD_OUT is attached to the result. While the store is down, such
-items are postponed without using an attempt. Except with --git, --time-limit includes the transfers.
+there. What it leaves in $RAFTBOARD_OUT is attached to the result. Output that cannot be stored stays
+on this machine, and a later attempt stores it without running CMD again. While the store is down,
+that uses no attempt. Except with --git, --time-limit includes the transfers.
 
 For one coding agent on each item: raftboard work 'claims/*' --require-finish -- claude -p
 The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
@@ -159,6 +160,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
+	c.Flags().BoolVar(&runner.KeepFailed, "keep-failed", false, keepFailedUsage)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
 	c.Flags().BoolVar(&runner.RequireFinish, "require-finish", false, requireFinishUsage)
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
@@ -193,7 +195,6 @@ type workRun struct {
 	urls        *nodeURLs
 	timeLimit   time.Duration
 	loopPerItem bool
-	spareDirs   []*job.Dirs     // by slot
 	noDirs      sync.Once       // warns
 	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for that
 	claiming    context.Context // ends at the first signal
@@ -218,9 +219,8 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
 	w := &workRun{app: a, runner: runner, display: display, urls: a.urlsToFind(), timeLimit: opts.TimeLimit,
-		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted, spareDirs: make([]*job.Dirs, opts.Concurrency)}
+		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted}
 	defer sweepDirs()()
-	defer func() { removeDirs(display.sayLost, w.spareDirs...) }()
 	switch {
 	case git.Name != "":
 		err = w.workOnBranch(b, opts, git)
@@ -239,7 +239,6 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 	w.runner.Guard.WatchLoop(lease.Loop().ID())
 	if err = w.checkLogin(); err == nil {
 		done, err = w.runFor(ctx, lease)
-		done.FromStdout = err == nil
 	}
 	if w.loopPerItem {
 		w.forgetLoopAfter(lease)
@@ -296,10 +295,15 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	if err != nil {
 		return done, err
 	}
-	dirs, release := w.takeDirs(lease.Slot())
+	dirs, release := w.makeDirs()
 	defer release()
 	files := w.filesOf(dirs, lease)
 	files.warnOfInputs()
+	if w.branch == nil {
+		if done, found, err := files.storeKept(ctx); found {
+			return done, err
+		}
+	}
 	if err := files.fetch(ctx); err != nil {
 		return done, err
 	}
@@ -312,12 +316,11 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	if w.branch != nil {
 		return done, w.landItem(ctx, files, input, env, log)
 	}
-	done.Result, err = w.runIn(ctx, files, input, land.Place{Env: env}, log)
-	done.Attachments, err = files.store(ctx, err)
-	return done, err
+	done, err = w.runIn(ctx, files, input, land.Place{Env: env}, log)
+	return files.store(w.aborted, done, err, commandFailed(err))
 }
 
-func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place land.Place, log job.Log) ([]byte, error) {
+func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place land.Place, log job.Log) (client.Done, error) {
 	lease := files.lease
 	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	defer stop()
@@ -327,7 +330,8 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place
 	runner := *w.runner
 	runner.Dir = place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)
-	return result, w.explain(lease, err)
+	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
+	return done, w.explain(lease, err)
 }
 
 // explain words what a command's error means for an item.

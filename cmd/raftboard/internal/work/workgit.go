@@ -87,15 +87,31 @@ func explainStop(err error) error {
 
 // landItem runs the command in a work tree, and completes the item unless it returns an error.
 func (w *workRun) landItem(ctx context.Context, files jobFiles, input []byte, env []string, log job.Log) error {
-	return w.branch.Attempt(ctx, land.Task{Lease: files.lease, Input: input, Env: env, Log: log,
-		Run: func(ctx context.Context, place land.Place) ([]byte, error) {
-			return w.runIn(ctx, files, input, place, log)
-		},
-		Files: func(ctx context.Context, offer *boardpb.Offer) ([]*boardpb.Attachment, error) {
-			if offer == nil {
-				return files.store(ctx, nil)
+	files.kind = w.branch.KindOfOutput()
+	ctx, stop := files.lease.FinishContext(ctx) // the board fences the landing, so only the command must stop in an outage
+	defer stop()
+	var ending error
+	err := w.branch.Attempt(ctx, land.Task{Lease: files.lease, Input: input, Env: env, Log: log,
+		Run: func(ctx context.Context, place land.Place) (done client.Done, err error) {
+			if err := context.Cause(files.lease.Context()); err != nil {
+				return done, err
 			}
-			files.checkAttached(offer.Attachments)
-			return offer.Attachments, nil
+			ctx, stop := withLease(ctx, files.lease)
+			defer stop()
+			done, ending = w.runIn(ctx, files, input, place, log)
+			return done, ending
+		},
+		Kept: files.storeKept,
+		Files: func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error) {
+			if ending = nil; offer != nil {
+				files.checkAttached(offer.Attachments)
+				return offer.Attachments, nil
+			}
+			done, err := files.store(ctx, client.Done{Result: memo}, nil, false)
+			return done.Attachments, err
 		}})
+	if commandFailed(ending) || errors.Is(err, client.ErrLost) { // the command may have failed its item itself
+		_, err = files.store(w.aborted, client.Done{}, err, commandFailed(ending))
+	}
+	return err
 }

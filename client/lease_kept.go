@@ -1,0 +1,123 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/kept"
+	wirepb "raftboard/transport/pb"
+)
+
+// KeepOptions are the options of [Lease.UploadResult] and [Lease.UploadKept].
+type KeepOptions struct {
+	TransferOptions
+	// Kind separates programs that work on the same items, but cannot use each other's results.
+	Kind string
+}
+
+// UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns done with the files below dir as its
+// Attachments. If they cannot be stored, it moves dir and done to a private folder below TMPDIR, where [Lease.UploadKept]
+// finds them for 7 days. The error and the attempt's progress then say where they are.
+//
+// Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
+func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {
+	if done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, kept.Sweep); err == nil || errors.Is(err, ErrItemCancelled) {
+		return done, err
+	}
+	if w := l.loop.worker; kept.Sweep() && w != nil {
+		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
+	}
+	place := l.keptAt(opts)
+	out := kept.Output{Key: l.Key(), Task: l.task(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
+		Result: done.Result, ResultsKey: done.ResultsKey, Cites: done.Cites}
+	if unkept := place.Keep(dir, out); unkept != nil {
+		return done, fmt.Errorf("%w; the output could not be kept on this machine either: %v", err, unkept)
+	}
+	return done, l.sayWhere(place, err)
+}
+
+// UploadKept stores what [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work,
+// and if found is true, return done and err in place of doing it. It finds nothing if the item's input, note or
+// prerequisites have changed since, or if the cluster still cannot take such files.
+func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
+	if len(l.previous) == 0 || l.version == 0 { // under a key that serves as a lock, each holder does something else
+		return done, false, nil
+	}
+	place := l.keptAt(opts)
+	out, found := place.Read()
+	if !found || out.Task != l.task() || !l.continues(out.Generation) {
+		return done, false, nil
+	}
+	out.Generation = l.Generation()
+	_ = place.Write(out) // an item lists only its last few attempts, so without this the job may run again after a long outage
+	if changed, err := l.afterEndedSince(ctx, out.BeganWallMs); survivable(err) || ctx.Err() != nil {
+		return done, true, l.sayWhere(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
+	} else if changed || err != nil { // what cannot be checked may have changed
+		return done, false, nil
+	}
+	files, err := l.UploadDir(ctx, place.Files(), opts.TransferOptions)
+	switch {
+	case err == nil:
+		l.logCause(errors.New("the job did not run again, because this machine had kept the output of an earlier attempt"))
+		_ = place.Remove() // a sweep tries again
+		return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Attachments: files}, true, nil
+	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
+		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
+		return done, false, nil
+	}
+	return done, true, l.sayWhere(place, err)
+}
+
+func (l *Lease) keptAt(opts KeepOptions) kept.Place {
+	return kept.PlaceOf(l.loop.b.name, l.loop.b.Incarnation(), l.Key(), opts.Kind)
+}
+
+// sayWhere uses the progress, because an attempt that is postponed has no reason of its own.
+func (l *Lease) sayWhere(place kept.Place, cause error) error {
+	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Files())
+	_ = l.Progress(where, nil) // the error says it too
+	return &kept.Error{Cause: cause, Where: where}
+}
+
+// task changes with what a job is given.
+func (l *Lease) task() string {
+	parts := []string{fmt.Sprint(cmp.Or(l.claimed.GetPostedVersion(), l.version)), l.Retried().GetNote()}
+	for _, need := range l.Needs() {
+		parts = append(parts, need.Key, need.ResultRef)
+	}
+	return kept.Hash(parts...)
+}
+
+// continues tells whether the item lists an attempt, and nobody has completed, cancelled or fenced it since.
+func (l *Lease) continues(generation uint64) bool {
+	for _, p := range l.previous {
+		switch p.EndedBy {
+		case boardpb.EndedBy_ENDED_BY_COMPLETED, boardpb.EndedBy_ENDED_BY_CANCELLED, boardpb.EndedBy_ENDED_BY_FORCED:
+			return false
+		}
+		if p.Generation == generation {
+			return true
+		}
+	}
+	return false
+}
+
+// afterEndedSince tells whether one of the items that this one comes after has ended since a time.
+func (l *Lease) afterEndedSince(ctx context.Context, wallMs int64) (bool, error) {
+	item, _, err := l.loop.b.Get(ctx, l.Key(), ReadOptions{})
+	for _, pattern := range item.GetLease().GetAfter() {
+		q := &wirepb.LeasesQuery{Pattern: pattern, Limit: 1000, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED}}
+		for more := true; more; more = q.After != "" {
+			page, _, err := l.loop.b.Leases(ctx, q, ReadOptions{})
+			if err != nil || slices.ContainsFunc(page.Leases, func(row *wirepb.LeaseRow) bool { return row.Lease.GetEndedWallMs() > wallMs }) {
+				return true, err
+			}
+			q.After = page.Next
+		}
+	}
+	return false, err
+}

@@ -1,0 +1,192 @@
+//go:build medium || long
+
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/kept"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+// keepingJob makes the file out, and counts how often it does.
+func keepingJob(t *testing.T, runs *atomic.Int32) func(context.Context, *client.Lease) (client.Done, error) {
+	return func(ctx context.Context, l *client.Lease) (client.Done, error) {
+		if done, found, err := l.UploadKept(ctx, client.KeepOptions{}); found {
+			return done, err
+		}
+		runs.Add(1)
+		return l.UploadResult(ctx, client.Done{Result: []byte("7")}, dirWith(t, "out"), client.KeepOptions{})
+	}
+}
+
+func withOwnTemp(t *testing.T, test func(*testing.T)) {
+	t.Setenv("TMPDIR", t.TempDir())
+	synctest.Test(t, test)
+}
+
+func TestAWorkerRunsOneJobUntilTheClusterHasAStore(t *testing.T) {
+	withOwnTemp(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Configure: func(_ int, c *transport.Config) { c.Attachments = "" }})
+		b := jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
+		var runs atomic.Int32
+		mustBe(t, b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}, keepingJob(t, &runs)), client.ErrStoreUnavailable, "kept on")
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		mustBe(t, b.Work(ctx, client.WorkOptions{Pattern: "jobs/*"}, keepingJob(t, &runs)), nil)
+		if outputs, _ := filepath.Glob(kept.Root() + "/*/files/out"); runs.Load() != 1 || len(outputs) != 1 {
+			t.Errorf("two workers ran %d jobs, and kept %v", runs.Load(), outputs)
+		}
+	})
+}
+
+func TestNoJobRunsAgainForAStoreThatIsDown(t *testing.T) {
+	for _, full := range []bool{false, true} {
+		withOwnTemp(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, 4, jobSettings(0, 0), "jobs/a", "jobs/b")
+			uploaded(t, b.Board, "first", nil, client.TransferOptions{})
+			for i := 0; full && i < 1000; i++ {
+				mustBe(t, os.MkdirAll(fmt.Sprint(kept.Root(), "/", i), 0o700), nil)
+			}
+			breakStore(t, b.cluster, 2*time.Minute)
+			var runs atomic.Int32
+			var last client.WorkProgress
+			opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, MaxAttempts: 1, OnProgress: func(p client.WorkProgress) { last = p }}
+			mustBe(t, b.Work(t.Context(), opts, keepingJob(t, &runs)), nil)
+			wantDownload(t, b.Board, "jobs/a", "out", []byte("out"), client.TransferOptions{})
+			if left, _ := filepath.Glob(kept.Root() + "/*/files"); runs.Load() != 2 || len(left) > 0 || (last.Postponed == 0) != full {
+				t.Errorf("full %v: %d runs, %d postponed, and %v is left", full, runs.Load(), last.Postponed, left)
+			}
+		})
+	}
+}
+
+func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
+	finish := func(b *jobBoard, key string) error {
+		b.enqueue(&boardpb.Item{Key: key})
+		_, err := claim(b.t, b.t.Context(), b.loop(), key, 0).Complete(b.t.Context(), nil, "")
+		return err
+	}
+	for name, change := range map[string]func(*jobBoard) error{
+		"nothing": func(*jobBoard) error { return nil },
+		"the input": func(b *jobBoard) error {
+			_, err := b.Edit(b.t.Context(), client.Selection{Keys: []string{"jobs/a"}}, client.Changes{Value: []byte("2")})
+			return err
+		},
+		"what it comes after": func(b *jobBoard) error { return finish(b, "jobs/first2") },
+		"a forced release": func(b *jobBoard) error {
+			claim(b.t, b.t.Context(), b.loop(), "jobs/a", 0)
+			_, err := b.ForceRelease(b.t.Context(), "jobs/a", "no")
+			return err
+		},
+		"the files": func(*jobBoard) error {
+			files, _ := filepath.Glob(kept.Root() + "/*/files/out")
+			return os.Remove(files[0])
+		},
+		"who may use the folder": func(*jobBoard) error { return os.Chmod(kept.Root(), 0o777) },
+		"its age": func(*jobBoard) error {
+			places, _ := filepath.Glob(kept.Root() + "/*")
+			defer kept.Sweep()
+			return os.Chtimes(places[0], time.Time{}, time.Now().AddDate(0, 0, -8))
+		},
+	} {
+		withOwnTemp(t, func(t *testing.T) {
+			b, ctx := newJobBoard(t, 1, 5, jobSettings(0, 0)), t.Context()
+			uploaded(t, b.Board, "first", nil, client.TransferOptions{})
+			mustBe(t, finish(b, "jobs/first1"), nil)
+			b.enqueue(&boardpb.Item{Key: "jobs/a", After: []string{"jobs/first*"}})
+			lease := claim(t, ctx, b.loop(), "jobs/a", 0)
+			breakStore(t, b.cluster, 15*time.Second)
+			_, err := keepingJob(t, new(atomic.Int32))(ctx, lease)
+			mustBe(t, err, client.ErrStoreUnavailable)
+			_, err = lease.GiveBack(ctx)
+			mustBe(t, errors.Join(err, change(b)), nil)
+			done, found, err := claim(t, ctx, b.loop(), "jobs/a", 0).UploadKept(ctx, client.KeepOptions{})
+			if found != (name == "nothing") || err != nil || found && string(done.Result) != "7" {
+				t.Errorf("after a change of %s: %v, %v, %v", name, done, found, err)
+			}
+		})
+	}
+}
+
+func TestResultsOutlastAnOutageThatIsLongerThanTheirLeases(t *testing.T) {
+	t.Parallel()
+	for _, outage := range []time.Duration{25 * time.Second, 10 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, 4, jobSettings(0, 0), "jobs/file", "jobs/plain")
+			time.AfterFunc(time.Second, func() { b.cluster.Kill(0); time.Sleep(outage); b.cluster.Restart(0) })
+			opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, MaxAttempts: 1, Concurrency: 2, Duration: 15 * time.Second}
+			mustBe(t, b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (done client.Done, err error) {
+				if time.Sleep(2 * time.Second); l.Generation() > 1 {
+					t.Errorf("after %v, %s runs again", outage, l.Key())
+				}
+				if l.Key() == "jobs/file" {
+					done.Attachments, err = l.UploadDir(ctx, dirWith(t, "out"), client.TransferOptions{})
+				}
+				return done, err
+			}), nil)
+			wantDownload(t, b.Board, "jobs/file", "out", []byte("out"), client.TransferOptions{})
+		})
+	}
+}
+
+func TestMutateKeepsTheFilesOfItsKey(t *testing.T) {
+	t.Parallel()
+	for _, level := range []uint32{4, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, level, jobSettings(0, 0)).client.Board("default")
+			res, err := b.Set(t.Context(), "draft", []byte("1"), client.SetOptions{Attachments: uploaded(t, b, "a/b", []byte("b"), client.TransferOptions{})})
+			ok(t, "set", res, err)
+			res, err = b.Mutate(t.Context(), "draft", func(*boardpb.Entry) ([]byte, error) { return []byte("2"), nil })
+			ok(t, "mutate", res, err)
+			wantDownload(t, b, "draft@2", "a/b", []byte("b"), client.TransferOptions{})
+		})
+	}
+}
+
+var (
+	sharedItems = flag.Int("shared-items", 12, "how many items share a file")
+	sharedMB    = flag.Int("shared-mb", 1, "the size of that file")
+)
+
+func TestItemsThatShareAFileMoveItOnceAndCannotSpoilIt(t *testing.T) {
+	onLoneNode(t, func(t *testing.T, cluster *clustertest.Cluster, near *client.Board) {
+		data := noise(*sharedMB * 1e6)
+		files := uploaded(t, near, "model", data, client.TransferOptions{})
+		for _, slots := range []int{1, 4} {
+			var items []*boardpb.Item
+			for i := range *sharedItems {
+				items = append(items, &boardpb.Item{Key: fmt.Sprint("claims/", slots, "-", i), Value: []byte("1"), Attachments: files})
+			}
+			_, err := near.PostAll(t.Context(), items, client.PostAllOptions{})
+			mustBe(t, err, nil)
+			b, moved := countedBoard(t, cluster, cluster.Addrs()...)
+			opts := client.WorkOptions{Pattern: "claims/*", UntilEmpty: true, MaxAttempts: 1, Concurrency: slots}
+			mustBe(t, b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				dir := t.TempDir()
+				err := l.Download(ctx, dir, client.TransferOptions{})
+				if got, _ := os.ReadFile(dir + "/model"); !bytes.Equal(got, data) {
+					t.Errorf("%s got other content: %v", l.Key(), err)
+				}
+				return client.Done{}, errors.Join(err, os.WriteFile(dir+"/model", []byte("spoilt"), 0o600))
+			}), nil)
+			ratio := float64(moved.Load()) / float64(len(data))
+			if t.Logf("%d slots moved %.4f times the file", slots, ratio); ratio < 1 || ratio > 1.1 {
+				t.Fail()
+			}
+		}
+	})
+}

@@ -1,0 +1,65 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// unheard tells that only this client's clock has ended the lease. After an outage, the board still counts it.
+func (l *Lease) unheard() bool {
+	e := l.Ended()
+	return e.OwnClock && e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED
+}
+
+// FinishContext is for handing in work that is over, by steps that the board fences. It ends with ctx, and when the
+// lease is lost. But if the lease has only run out because no node answered, it goes on, even if ctx is the lease's own
+// context. It then renews the lease until the board refuses, or until the worker stops while the cluster is still down.
+func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	detached, release := context.WithoutCancel(ctx), func() {}
+	if deadline, has := ctx.Deadline(); has {
+		detached, release = context.WithDeadline(detached, deadline)
+	}
+	finishing, stop := context.WithCancelCause(detached)
+	unhook := context.AfterFunc(ctx, func() {
+		if cause := context.Cause(ctx); !errors.Is(cause, ErrLost) || !l.unheard() {
+			stop(cause)
+		}
+	})
+	go func() {
+		select {
+		case <-finishing.Done():
+			return
+		case <-l.Lost():
+		}
+		if w := l.loop.worker; w != nil {
+			defer context.AfterFunc(w.working, func() { stop(ErrAborted) })()
+		}
+		stop(l.renewUnheard(finishing))
+	}()
+	return finishing, func() { unhook(); stop(nil); release() }
+}
+
+// renewUnheard returns once the lease must count as lost.
+func (l *Lease) renewUnheard(ctx context.Context) error {
+	for w := l.loop.worker; l.unheard(); {
+		err := l.renewAlone(ctx)
+		if loss := lossIn(err); loss != nil {
+			return loss
+		}
+		if err != nil && w != nil && w.claiming.Err() != nil || l.loop.c.rest(ctx, min(l.Duration()/3, time.Second)) != nil {
+			break
+		}
+	}
+	return lossError(l.Ended().Cause)
+}
+
+// lossIn is nil if a renewal was accepted, or may be at the next try.
+func lossIn(err error) error {
+	if _, over := overBy(err); over || err != nil && !survivable(err) {
+		return lossError(resultOf(err).GetYourLease().GetCause())
+	}
+	return nil
+}

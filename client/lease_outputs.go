@@ -1,0 +1,93 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/errcode"
+)
+
+// leastPatience is how long even the output of a short job waits for the store.
+const leastPatience = 10 * time.Second
+
+// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store is down, or
+// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless others have just done so.
+// Under [Board.Work] it waits for as long as the cluster is down, and without UntilEmpty also until the cluster has a store.
+//
+// Its error postpones the item, as that of [Lease.Download] does. It is Permanent if the cluster cannot take such files,
+// because the job would then run again and again in vain. Use [Lease.UploadResult] so that the work outlasts both.
+func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
+	return l.uploadOutputs(ctx, dir, opts, func() bool { return false })
+}
+
+// uploadOutputs also waits for the store while cannotKeep is true.
+func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOptions, cannotKeep func() bool) ([]*boardpb.Attachment, error) {
+	found, files, err := listFiles(dir)
+	if err == nil && len(files) > 0 {
+		ctx, stop := l.FinishContext(ctx)
+		defer stop()
+		patience, wait := time.Since(l.grantedAt), &outputWait{lease: l, cannotKeep: cannotKeep}
+		if !l.loop.b.outage.lasts() {
+			patience = max(patience, leastPatience)
+		}
+		err = l.moveFiles(ctx, patience, wait.goesOn, opts, func(ctx context.Context, opts TransferOptions) error {
+			err := l.loop.b.checkFileSizes(ctx, files)
+			if wait.clusterDown = survivable(err); err != nil {
+				return err
+			}
+			return l.loop.b.uploadListed(ctx, found, files, opts)
+		})
+		if err != nil {
+			err = cmp.Or(context.Cause(ctx), err)
+		} else if l.unheard() { // after a refused completion, the files would be gone
+			err = lossIn(l.renewAlone(ctx))
+		}
+	}
+	if err != nil && errcode.RulesOutFiles(resultOf(err)) {
+		return nil, Permanent(err)
+	} else if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// outputWait keeps a worker's slot with a finished job for as long as a further job would only be wasted too.
+type outputWait struct {
+	lease             *Lease
+	cannotKeep        func() bool
+	clusterDown, told bool
+}
+
+func (o *outputWait) goesOn(err error) (waits bool) {
+	w, refused := o.lease.loop.worker, resultOf(err)
+	switch {
+	case w == nil || w.claiming.Err() != nil:
+	case o.clusterDown:
+		waits = true
+	case errcode.LacksStore(refused):
+		waits = !w.opts.UntilEmpty
+	case errcode.HoldsUpFiles(refused):
+		waits = (!w.opts.UntilEmpty || errors.Is(err, ErrStoreUnavailable)) && o.cannotKeep()
+	}
+	if waits && !o.told {
+		o.told, err = true, fmt.Errorf("the job of %s has succeeded, and the worker waits until its files can be stored: %w", o.lease.Key(), err)
+		o.lease.logCause(err)
+		w.report(err)
+	}
+	return waits
+}
+
+// UploadFailed stores the files below dir as those of a failed attempt, in place of an earlier attempt's. They stay as long as
+// the item does, under the ref KEY@failed. It also works after the attempt has ended, and needs feature level 5.
+func (l *Lease) UploadFailed(ctx context.Context, dir string, opts TransferOptions) error {
+	files, err := l.loop.b.UploadDir(ctx, dir, opts)
+	if len(files) > 0 {
+		op := &boardpb.Review{Key: l.Key(), Generation: l.Generation(), FailedFiles: files}
+		_, err = requireOK(l.loop.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}}))
+	}
+	return err
+}

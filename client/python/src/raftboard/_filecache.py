@@ -1,0 +1,83 @@
+"""Lets a worker download a file once, however many of its items have it.
+
+The cached files are open but have no names, so no job finds them, and they go with the process.
+"""
+
+import shutil
+import tempfile
+import threading
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass
+from typing import IO
+
+from ._records import Attachment
+
+MAX_BYTES = 10 << 30
+MAX_FILES = 64  # Each takes a descriptor, of which macOS gives a process 256.
+DISK_SHARE = 4  # The cache takes at most this fraction of the free space.
+PIECE = 1 << 20
+
+
+@dataclass
+class Cached:
+    size: int
+    busy: bool = False
+    file: IO[bytes] | None = None  # Until a download has succeeded, there is none.
+
+    def copy_to(self, target: IO[bytes]) -> bool:
+        if self.file:
+            _copy(self.file, target)
+        return bool(self.file)
+
+    def fill(self, source: IO[bytes]) -> None:
+        """A disk that takes no copy only costs another download."""
+        with suppress(OSError), ExitStack() as closing:
+            _copy(source, file := closing.enter_context(tempfile.TemporaryFile()))
+            self.file, _ = file, closing.pop_all()
+
+
+def _copy(source: IO[bytes], target: IO[bytes]) -> None:
+    source.seek(0)
+    shutil.copyfileobj(source, target, PIECE)
+    target.flush()
+
+
+class FileCache:
+    def __init__(self) -> None:
+        self._entries: dict[str, Cached] = {}  # By hash. The one that was used last is at the end.
+        self._lock = threading.Lock()
+
+    def take(self, file: Attachment) -> tuple[Cached | None, bool]:
+        """Return the entry, which is the caller's until it resets `busy`, or else whether it is worth waiting for."""
+        with self._lock:
+            if file.sha256 not in self._entries and not self._make_room(file.size):
+                return None, False
+            entry = self._entries[file.sha256] = self._entries.pop(file.sha256, Cached(file.size))
+            if entry.busy:
+                return None, True
+            entry.busy = True
+            return entry, False
+
+    def _make_room(self, size: int) -> bool:
+        used = sum(entry.size for entry in self._entries.values())
+        limit = min(MAX_BYTES, (shutil.disk_usage(tempfile.gettempdir()).free + used) // DISK_SHARE)
+        while used + size > limit or len(self._entries) >= MAX_FILES:
+            if size > limit or not (idle := self._idle()):
+                return False
+            older = idle[: 1 if used + size > limit else (len(idle) + 1) // 2]
+            used -= self._drop(min(older, key=lambda sha256: self._entries[sha256].size))
+        return True
+
+    def _idle(self) -> list[str]:
+        return [sha256 for sha256, entry in self._entries.items() if not entry.busy]
+
+    def _drop(self, sha256: str) -> int:
+        entry = self._entries.pop(sha256)
+        if entry.file:
+            entry.file.close()
+        return entry.size
+
+    def clear(self) -> None:
+        with self._lock:
+            for sha256 in self._idle():
+                self._drop(sha256)

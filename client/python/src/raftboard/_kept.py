@@ -1,0 +1,119 @@
+"""Holds the output of jobs that succeeded but could not store it, in the folder of internal/worker/kept."""
+
+import hashlib
+import json
+import os
+import shutil
+import stat
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from ._records import Object, encode
+
+MAX_BYTES = 20 << 30
+MAX_OUTPUTS = 1000
+MAX_AGE = 7 * 24 * 3600
+
+
+def root() -> Path:
+    return Path(tempfile.gettempdir(), f"raftboard-kept-{-1 if sys.platform == 'win32' else os.getuid()}")
+
+
+def _root_is_ours() -> bool:
+    """Another user may have made the folder first, in order to read or forge results."""
+    with suppress(OSError):
+        status = root().lstat()
+        private = sys.platform == "win32" or (status.st_uid == os.geteuid() and not status.st_mode & 0o077)
+        return private and stat.S_ISDIR(status.st_mode)
+    return False
+
+
+def _hash(value: object) -> str:
+    return hashlib.sha256(json.dumps(value).encode()).hexdigest()[:24]
+
+
+def remove_tree(top: Path) -> None:
+    for directory, _, _ in os.walk(top):  # An archive may have brought read-only directories.
+        with suppress(OSError):
+            os.chmod(directory, 0o700)
+    shutil.rmtree(top, ignore_errors=True)
+
+
+def sweep() -> bool:
+    """Remove the outputs that are too old, and say whether the others have reached a bound."""
+    sizes = []
+    for place in root().iterdir() if _root_is_ours() else ():
+        with suppress(OSError, ValueError):  # Another worker writes or removes it.
+            if time.time() - place.stat().st_mtime > MAX_AGE:
+                remove_tree(place)
+            else:
+                sizes.append(int((place / "bytes").read_text()))
+    return len(sizes) >= MAX_OUTPUTS or sum(sizes) >= MAX_BYTES
+
+
+class Kept:
+    """The place for the output of the item of a grant."""
+
+    def __init__(self, board: object, grant: Object) -> None:
+        self._grant, self._place = grant, root() / _hash([board, grant["key"]])
+        self.files = self._place / "files"
+        needs = [[need["key"], need.get("result_ref")] for need in grant.get("needs", ())]
+        version = grant.get("posted_version") or grant.get("version")
+        self._task = _hash([version, grant.get("retried", {}).get("note", ""), needs])
+
+    def keep(self, outputs: Path, completion: Object) -> None:
+        """Without a completion, the files are only for a person."""
+        root().mkdir(0o700, exist_ok=True)
+        if not _root_is_ours():
+            raise PermissionError(f"{root()} is not private to this user: remove it, or set TMPDIR")
+        self.remove()
+        self._place.mkdir()
+        outputs = outputs.parent.resolve() / outputs.name
+        for link in [] if outputs.is_symlink() else list(outputs.rglob("*")):
+            if link.is_symlink() and (target := Path(os.path.realpath(link))).is_relative_to(outputs):
+                with suppress(PermissionError):  # The link then breaks, and the job runs again.
+                    link.unlink()
+                    link.symlink_to(os.path.relpath(target, link.parent))
+        outputs.rename(self.files)
+        sizes = self._sizes()
+        (self._place / "bytes").write_text(str(sum(sizes.values())))
+        with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
+            self._write(
+                {
+                    "task": self._task,
+                    "listing": _hash(sizes),
+                    "completion": completion,
+                    "made_in": self._grant["generation"],
+                }
+            )
+
+    def _sizes(self) -> dict[str, int]:
+        return {str(path): path.lstat().st_size for path in sorted(self.files.rglob("*")) if not path.is_dir()}
+
+    def _write(self, record: Object) -> None:
+        new = self._place / "new"
+        new.write_bytes(encode(record | {"key": self._grant["key"], "generation": self._grant["generation"]}))
+        new.replace(self._place / "result.json")
+
+    def find(self) -> Object | None:
+        """Return the record if the output is whole, and answers what this attempt is asked."""
+        with suppress(OSError, ValueError):
+            record: Object = json.loads((self._place / "result.json").read_bytes()) if _root_is_ours() else {}
+            if not record.get("completion") or [record["task"], record["listing"]] != [
+                self._task,
+                _hash(self._sizes()),
+            ]:
+                return None
+            for attempt in self._grant["previous"]:
+                if attempt["ended_by"] in ("completed", "cancelled", "forced"):
+                    break
+                if attempt["generation"] == record["generation"]:
+                    self._write(record)  # An item lists only its last few attempts.
+                    return record
+        return None
+
+    def remove(self) -> None:
+        remove_tree(self._place)

@@ -1,0 +1,160 @@
+package kept
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/attachfile"
+)
+
+const (
+	maxBytes   = 20 << 30
+	maxOutputs = 1000
+	maxAge     = 7 * 24 * time.Hour
+)
+
+// Output is what one attempt has made, beside its files.
+type Output struct {
+	Key         string
+	Task        string // a hash of what the job was given
+	BeganWallMs int64
+	Generation  uint64 // of the last attempt that tried to store it
+	Result      []byte
+	ResultsKey  string
+	Cites       []string
+	Listing     string // a hash of the names and sizes of the files
+}
+
+// Error says where the output is that could not be stored.
+type Error struct {
+	Cause error
+	Where string
+}
+
+// Error begins with the place, because the board cuts a long reason.
+func (e *Error) Error() string { return fmt.Sprintf("%s: %v", e.Where, e.Cause) }
+func (e *Error) Unwrap() error { return e.Cause }
+
+// Root is the folder of all outputs.
+func Root() string { return filepath.Join(os.TempDir(), fmt.Sprint("raftboard-kept-", os.Getuid())) }
+
+// rootIsOurs guards against another user who has made the folder first, in order to read or forge results.
+func rootIsOurs() bool {
+	info, err := os.Lstat(Root())
+	return err == nil && info.IsDir() && platform.IsPrivate(info)
+}
+
+// Hash is a short name for some texts.
+func Hash(parts ...string) string {
+	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
+}
+
+// Place is the folder for the output of one item.
+type Place string
+
+// PlaceOf takes whatever tells an item from all others.
+func PlaceOf(item ...string) Place { return Place(filepath.Join(Root(), Hash(item...))) }
+
+// Files is the directory of the files.
+func (p Place) Files() string { return p.path("files") }
+
+func (p Place) path(name string) string { return filepath.Join(string(p), name) }
+
+// Keep moves dir here, in place of the item's earlier output. It copies a directory that cannot be moved.
+func (p Place) Keep(dir string, out Output) error {
+	if err := os.Mkdir(Root(), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	} else if !rootIsOurs() {
+		return fmt.Errorf("%s is not private to this user, so remove it or set TMPDIR", Root())
+	}
+	if err := cmp.Or(p.Remove(), os.Mkdir(string(p), 0o700)); err != nil {
+		return err
+	}
+	makeLinksRelative(dir)
+	if os.Rename(dir, p.Files()) != nil {
+		if err := os.CopyFS(p.Files(), os.DirFS(dir)); err != nil {
+			return errors.Join(err, p.Remove())
+		}
+	}
+	var bytes int64
+	out.Listing, bytes = list(p.Files())
+	return cmp.Or(os.WriteFile(p.path("bytes"), strconv.AppendInt(nil, bytes, 10), 0o600), p.Write(out))
+}
+
+// makeLinksRelative lets the links inside dir outlast a move. One that it cannot replace makes the job run again.
+func makeLinksRelative(dir string) {
+	_ = filepath.WalkDir(dir, func(link string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type() == fs.ModeSymlink {
+			below, inside := attachfile.Resolve(dir, link)
+			target, err := filepath.Rel(filepath.Dir(link), filepath.Join(dir, below))
+			if next := platform.TempBeside(link); inside && err == nil && os.Symlink(target, next) == nil {
+				return os.Rename(next, link)
+			}
+		}
+		return nil
+	})
+}
+
+func list(dir string) (hash string, bytes int64) {
+	var files []string
+	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() { // an upload reports what cannot be read
+			files, bytes = append(files, fmt.Sprint(info.Size(), path[len(dir):])), bytes+info.Size()
+		}
+		return nil
+	})
+	return Hash(files...), bytes
+}
+
+// Write replaces the record, from which the output's age counts.
+func (p Place) Write(out Output) error {
+	text, _ := json.Marshal(out) // it has only texts and numbers
+	if err := os.WriteFile(p.path("new"), text, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(p.path("new"), p.path("result.json"))
+}
+
+// Read finds nothing if a person or a cleaner has taken files away, because the rest must not pass for the whole.
+func (p Place) Read() (out Output, found bool) {
+	if !rootIsOurs() {
+		return out, false
+	}
+	text, err := os.ReadFile(p.path("result.json"))
+	listing, _ := list(p.Files())
+	found = err == nil && json.Unmarshal(text, &out) == nil && out.Listing == listing
+	return out, found
+}
+
+// Remove deletes the output.
+func (p Place) Remove() error {
+	return platform.WhenWritable(string(p), func() error { return os.RemoveAll(string(p)) })
+}
+
+// Sweep removes the outputs that are too old, and tells whether the others have reached a bound.
+func Sweep() (full bool) {
+	if !rootIsOurs() {
+		return false
+	}
+	entries, _ := os.ReadDir(Root()) // Keep reports a folder that cannot be used
+	outputs, total := 0, int64(0)
+	for _, entry := range entries {
+		p := Place(filepath.Join(Root(), entry.Name()))
+		if info, err := entry.Info(); err != nil || time.Since(info.ModTime()) > maxAge && p.Remove() == nil {
+			continue
+		}
+		text, _ := os.ReadFile(p.path("bytes")) // another worker may be about to write it
+		bytes, _ := strconv.ParseInt(string(text), 10, 64)
+		outputs, total = outputs+1, total+bytes
+	}
+	return outputs >= maxOutputs || total >= maxBytes
+}
