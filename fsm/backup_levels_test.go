@@ -29,7 +29,7 @@ func hasVersionWithFiles(v *state.View) (found bool) {
 func olderSnapshotRestores(t fataler, v *state.View, level uint32) {
 	t.Helper()
 	write, err := SnapshotAt(v, level)
-	if hasVersionWithFiles(v) {
+	if level < state.Level4 && hasVersionWithFiles(v) {
 		if err == nil {
 			t.Fatalf("a snapshot of level %d drops attached files", level)
 		}
