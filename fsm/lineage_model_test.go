@@ -320,6 +320,8 @@ func (w *pipelineWalk) whileFull() {
 
 // rejectForEver finishes all work with reviewers who accept nothing.
 func (w *pipelineWalk) rejectForEver() {
+	w.drain()
+	w.lead(nil, `op cancel_items {items {pattern: "claims/convert/*" statuses: [ITEM_STATUS_READY, ITEM_STATUS_BLOCKED]}}`) // a few circles are enough
 	w.keepDone = 0
 	w.setCap(1 << 30)
 	w.lead(func(*boardpb.Result) { w.paused = false }, `op queue_set {pattern: "claims/convert/*" paused: false}`)

@@ -260,7 +260,7 @@ func (o *lineageOracle) checkWaiting() {
 			o.want(step.is("blocked") == (feeder != ""), awaitsFeeders, "%v has the feeder %q", step.lease, feeder)
 		}
 		p, _ := state.ParsePattern(stage)
-		n := board.CountFeeders(o.board(), p, max(step.lease.PostedPos, step.lease.Lineage.GetAfterPos()), step.key)
+		n := board.CountFeeders(o.board(), max(step.lease.PostedPos, step.lease.Lineage.GetAfterPos()), step.key, p)
 		o.want(step.is("blocked") == (n.Awaited+o.board().OwedItems(p) > 0), awaitsFeeders, "a read counts %+v for %v", n, step.lease)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 func pipelineAt(t testing.TB, level uint32, keepDone int, settings string) *queueRig {
@@ -168,8 +169,38 @@ func TestAStepIsToldOfTheFeedersThatItDidNotWaitFor(t *testing.T) {
 	r.must("fail claims/ask/2 gen=%d park", r.must("claim claims/ask/2").Generation)
 	r.wantStatus("claims/report", "blocked")
 	r.must(`op queue_set {pattern: "claims/ask/1" paused: true}`)
-	if gaps := r.must("claim claims/report").InputNotes.GetGaps(); gaps.GetFeeders() != 4 {
-		t.Errorf("a paused, a parked, a stuck and a later feeder give the gaps %v", gaps)
+	grades, _ := state.ParsePattern("claims/grade/*")
+	n := board.CountFeeders(r.board(), r.board().Lease("claims/report").PostedPos, "claims/report", grades)
+	if got := r.must("claim claims/report"); !got.NeedsMarks || n != (lineage.FeederCounts{Later: 1, Paused: 1, Parked: 1, Stuck: 1}) {
+		t.Errorf("the feeders are %+v, and the grant is %v", n, got)
+	}
+}
+
+func TestAStepWaitsForAnotherOnlyWhileThatCanGetAFirstMatch(t *testing.T) {
+	for _, report := range []string{"claims/a-report", "claims/z-report"} { // steps look for feeders in the order of their keys
+		r := gradedPipeline(t)
+		r.must(`op trigger_add {name: "convert" on: "claims/fetch/*" post: "claims/convert/" event: TRIGGER_EVENT_DONE}`)
+		r.finishAll(r.postMany(1, &boardpb.Item{Key: "claims/grade/%d"}))
+		r.must("enqueue claims/fetch/0 1")
+		r.postStep("claims/ask/sum", "claims/convert/*")
+		r.postStep(report, "claims/grade/*")
+		r.wantStatus(report, "blocked")
+		r.must("fail claims/fetch/0 gen=%d park", r.must("claim claims/fetch/0").Generation)
+		r.wantStatus(report, "ready")
+		r.must("unpark claims/fetch/0")
+		r.wantStatus(report, "blocked")
+	}
+}
+
+func TestARetryWithdrawsAnItemWhoseCauseWasPurged(t *testing.T) {
+	r := gradedPipeline(t)
+	r.must(`op trigger_add {name: "publish" on: "claims/grade/*" post: "claims/publish/" event: TRIGGER_EVENT_DONE}`)
+	r.must("enqueue claims/ask/0 1")
+	r.finishNext("claims/ask/*")
+	r.must("purge %s done", r.finishNext("claims/grade/*"))
+	r.must(`op retry_items {items {pattern: "claims/ask/0" statuses: ITEM_STATUS_DONE} dependents: true}`)
+	if c := board.CountsOf(r.board(), "claims/publish/*"); c.Cancelled != 1 {
+		t.Errorf("the items to publish are %v", c)
 	}
 }
 
@@ -251,8 +282,8 @@ func TestAStepAfterManyItemsRestsOnEachOfThem(t *testing.T) {
 		t.Errorf("the report has the mark %v", m)
 	}
 	r.must("purge claims/make/999 done")
-	if m := r.board().Mark(r.board().Key("claims/report").Newest()); m == nil {
-		t.Error("the report seems sound once that input is purged")
+	if m := r.board().Mark(r.board().Key("claims/report").Newest()); len(m.GetRestsOn()) != 1 {
+		t.Errorf("once that input is purged, the report has the mark %v", m)
 	}
 }
 

@@ -39,6 +39,7 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
 		r.NeedsMarks = true
 	}
+	r.NeedsMarks = r.NeedsMarks || x.IsFed(l) // the node counts the feeders
 	if gaps := lineage.Gaps(l); gaps != nil {
 		r.InputNotes = &boardpb.InputNotes{Gaps: gaps}
 	}

@@ -11408,6 +11408,7 @@ type Lineage struct {
 	EndedRev      uint64     `protobuf:"varint,11,opt,name=ended_rev,json=endedRev,proto3" json:"ended_rev,omitempty"`          // of its last ending, if an edit has changed its rev since
 	Gaps          *InputGaps `protobuf:"bytes,12,opt,name=gaps,proto3" json:"gaps,omitempty"`                                   // of its latest attempt
 	OutdatedRev   uint64     `protobuf:"varint,13,opt,name=outdated_rev,json=outdatedRev,proto3" json:"outdated_rev,omitempty"` // at which gaps got its outdated_by
+	NoFeeder      bool       `protobuf:"varint,14,opt,name=no_feeder,json=noFeeder,proto3" json:"no_feeder,omitempty"`          // a whole search has found none, and nothing has happened since that could change this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11533,13 +11534,21 @@ func (x *Lineage) GetOutdatedRev() uint64 {
 	return 0
 }
 
+func (x *Lineage) GetNoFeeder() bool {
+	if x != nil {
+		return x.NoFeeder
+	}
+	return false
+}
+
 // InputGaps says what is missing from the input of an attempt, or no longer stands (feature level 5).
 type InputGaps struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Gone        uint64                 `protobuf:"varint,1,opt,name=gone,proto3" json:"gone,omitempty"`                                  // done items that it needs or comes after, and that had been removed when it began
 	PerhapsGone uint64                 `protobuf:"varint,2,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"` // up to so many more: they were removed while it ran, or the board cannot count them exactly
 	Parked      uint64                 `protobuf:"varint,3,opt,name=parked,proto3" json:"parked,omitempty"`                              // items that it comes after, and that were parked when it began
-	Feeders     uint64                 `protobuf:"varint,4,opt,name=feeders,proto3" json:"feeders,omitempty"`                            // unfinished items that may still add to its input through triggers, and that it did not wait for
+	// Unfinished items that may still add to its input through triggers, and that it does not wait for. Only InputNotes have this.
+	Feeders uint64 `protobuf:"varint,4,opt,name=feeders,proto3" json:"feeders,omitempty"`
 	// A need, an entry of after or the item of its cause. The result of that was sent back, or was itself made from such a result.
 	OutdatedBy    string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -13553,10 +13562,9 @@ type FollowUp struct {
 	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
 	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
 	// Feature level 5.
-	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"`                         // followers: each of them also looks for a feeder
-	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to
-	PassedOver    uint64    `protobuf:"varint,13,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the unfinished ones so far that the step does not wait for
-	Made          *Previous `protobuf:"bytes,14,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
+	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"` // followers: each of them also looks for a feeder. feeder: when all have, they look once more
+	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`       // outdated, feeder: the pass that from belongs to
+	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`        // outdated: the generation and the end of the attempt that made the result
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13671,13 +13679,6 @@ func (x *FollowUp) GetRecheck() bool {
 func (x *FollowUp) GetPass() uint32 {
 	if x != nil {
 		return x.Pass
-	}
-	return 0
-}
-
-func (x *FollowUp) GetPassedOver() uint64 {
-	if x != nil {
-		return x.PassedOver
 	}
 	return 0
 }
@@ -17737,7 +17738,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytes\x12'\n" +
 	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachments\x125\n" +
 	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineageB\v\n" +
-	"\t_priority\"\xbe\x03\n" +
+	"\t_priority\"\xdb\x03\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -17754,7 +17755,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\tR\tsparedFor\x12\x1b\n" +
 	"\tended_rev\x18\v \x01(\x04R\bendedRev\x121\n" +
 	"\x04gaps\x18\f \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12!\n" +
-	"\foutdated_rev\x18\r \x01(\x04R\voutdatedRev\"\x95\x01\n" +
+	"\foutdated_rev\x18\r \x01(\x04R\voutdatedRev\x12\x1b\n" +
+	"\tno_feeder\x18\x0e \x01(\bR\bnoFeeder\"\x95\x01\n" +
 	"\tInputGaps\x12\x12\n" +
 	"\x04gone\x18\x01 \x01(\x04R\x04gone\x12!\n" +
 	"\fperhaps_gone\x18\x02 \x01(\x04R\vperhapsGone\x12\x16\n" +
@@ -17977,7 +17979,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\x12\x1e\n" +
 	"\n" +
 	"unfinished\x18\a \x01(\x04R\n" +
-	"unfinished\"\x80\x05\n" +
+	"unfinished\"\xdf\x04\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -17994,10 +17996,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"until_t_ms\x18\n" +
 	" \x01(\x03R\buntilTMs\x12\x18\n" +
 	"\arecheck\x18\v \x01(\bR\arecheck\x12\x12\n" +
-	"\x04pass\x18\f \x01(\rR\x04pass\x12\x1f\n" +
-	"\vpassed_over\x18\r \x01(\x04R\n" +
-	"passedOver\x120\n" +
-	"\x04made\x18\x0e \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\"\xba\x01\n" +
+	"\x04pass\x18\f \x01(\rR\x04pass\x120\n" +
+	"\x04made\x18\r \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\"\xba\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +

@@ -264,7 +264,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		valid := f.Kind > steeringLeft && f.Kind <= feederLeft && f.Kind != triggersLeft && why == "" && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		valid := f.Kind > steeringLeft && f.Kind <= feederLeft && f.Kind != triggersLeft && (why == "" || f.Kind == feederLeft) && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/lineage"
 )
@@ -41,7 +42,7 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 	}
 	if len(l.After) > 0 && (cameBack(old, l) || !slices.Equal(old.GetAfter(), l.After)) {
 		if x.joinRuns(l); old.GetPosted() {
-			lineage.Change(l, func(v *boardpb.Lineage) { v.AfterPos, v.Feeder, v.Gaps.Feeders = x.NextQueuePos(), "", 0 })
+			lineage.Change(l, func(v *boardpb.Lineage) { v.AfterPos, v.Feeder, v.NoFeeder = x.NextQueuePos(), "", false })
 		}
 	}
 	if isHeld(l) && !isHeld(old) {
@@ -77,6 +78,17 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 		x.recordAncestry(l, resultRef, lostInputs)
 	}
 	return l
+}
+
+// noteRemoval runs when an item goes. It may be nil.
+func (x *Txn) noteRemoval(l *boardpb.Lease) {
+	if isDone(l) && x.AtLevel(Level5) {
+		x.countGone(l)
+		x.handDownCause(l)
+		if l.ResultRef != "" && hasLineage(l) { // the commit goes through these, and a purge must stop in time
+			x.s.budget.Spend(5 * budget.Read * len(x.b.ancestryOf(keyRef(splitRef(l.ResultRef))).GetRefs()))
+		}
+	}
 }
 
 // followLineage keeps the indexes after a committed change of an item. Either state may be nil.

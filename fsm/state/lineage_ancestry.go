@@ -26,9 +26,10 @@ const (
 )
 
 type ancestryIndex struct {
-	naming links     // from a ref to the records that name it
-	unused stringSet // records of versions that are gone, and on which nothing rests
-	memory int
+	naming    links     // from a ref to the records that name it
+	byPattern links     // the same for patterns
+	unused    stringSet // records of versions that are gone, and on which nothing rests
+	memory    int
 }
 
 func (e *encoder) ancestry(board string, v *boardpb.Ancestry) Sum {
@@ -136,6 +137,13 @@ func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
 		}
 		b.followMark(ref)
 	}
+	for _, entry := range v.Patterns {
+		if isPattern := strings.Contains(entry, "*"); isPattern && sign > 0 {
+			index.byPattern.add(entry, v.Ref)
+		} else if isPattern {
+			index.byPattern.remove(entry, v.Ref)
+		}
+	}
 	b.followMark(v.Ref)
 }
 
@@ -149,102 +157,6 @@ func (b *board) keeps(ref string) bool {
 func (b *board) isCited(ref string) (cited bool) {
 	eachPair(&b.citing, ref+"\x00", func(_, _ string) bool { cited = true; return false })
 	return cited || b.lineage.firings.has(ref)
-}
-
-// droppedVersions lists the versions that this Txn gives up, by ref, if anything may rest on them.
-func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
-	if x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory == 0 || !x.AtLevel(Level5) {
-		return nil
-	}
-	add := func(e *boardpb.Entry) {
-		if dropped == nil {
-			dropped = map[string]*boardpb.Entry{}
-		}
-		dropped[EntryRef(e)] = e
-	}
-	for _, ch := range entryTable.staged(x).list {
-		if old := x.b.key(ch.key); old != nil {
-			for _, p := range old.droppedIn(ch.v) {
-				add(p.entry())
-			}
-		}
-	}
-	for _, ch := range sparedTable.staged(x).list {
-		if old, found := sparedTable.on(x.b).get(ch.key); found && ch.drop {
-			add(old)
-		}
-	}
-	return dropped
-}
-
-// leaveAncestry runs when the tables of a Txn are committed. It stores what the dropped versions rested on, and gives up unused records.
-func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
-	b, index := x.b, &x.b.lineage.ancestry
-	var left []*boardpb.Ancestry
-	for ref, e := range dropped { // none is stored before all are made, so the order does not matter
-		if cited := b.isCited(ref); (cited || index.naming.has(ref)) && !b.keeps(ref) {
-			if v := x.inherit(e, dropped); cited || !isEmptyAncestry(v) || b.ancestryOf(ref) != nil {
-				left = append(left, v)
-			}
-		}
-		b.followMark(ref)
-	}
-	for _, v := range left {
-		x.storeAncestry(at, v.Ref, v)
-	}
-	for n := 0; index.unused.Len() > 0 && n < maxListedInputs+len(dropped) && !x.s.budget.Overdrawn(); n++ {
-		ref, _ := index.unused.Min()
-		x.storeAncestry(at, ref, nil)
-	}
-}
-
-// inherit lists the nearest records below a dropped version that are invalidated, or still can be. It skips those in
-// between, so a chain of versions that each cite the last one leaves a single record.
-func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boardpb.Ancestry {
-	b, v := x.b, &boardpb.Ancestry{Ref: EntryRef(e), Rev: e.Rev}
-	var todo []string
-	cited := map[string]bool{} // of each ref that was met
-	expand := func(ref string) {
-		cites, stored := dropped[ref].GetCites(), b.ancestryOf(ref)
-		v.Incomplete = v.Incomplete || stored.GetIncomplete() || len(stored.GetPatterns()) > 0
-		for i, below := range slices.Concat(cites, stored.GetRefs()) {
-			if _, met := cited[below]; !met && canCite(below) {
-				cited[below], todo = i < len(cites), append(todo, below)
-			}
-		}
-	}
-	expand(v.Ref)
-	for i, own := 0, len(todo); i < len(todo); i++ {
-		ref := todo[i]
-		_, invalid := markTable.on(b).get(ref)
-		kept := b.keeps(ref)
-		if room := max(own, MaxCites) - len(v.Refs); kept && room > 0 || invalid && room > -MaxRestsOn {
-			v.Refs = append(v.Refs, strings.Clone(ref))
-		} else if kept || invalid || cited[ref] && dropped[ref] == nil && b.ancestryOf(ref) == nil {
-			v.Incomplete = true
-		}
-		if !kept && len(todo) < 2*own+maxInherited {
-			expand(ref)
-		} else if !kept && (dropped[ref] != nil || b.ancestryOf(ref) != nil) {
-			v.Incomplete = true
-		}
-	}
-	x.s.budget.Spend(budget.Read * len(todo))
-	return v
-}
-
-// MayCiteRemoved tells whether a ref that the board no longer has is known to have existed: something cites it, as a
-// triggered item cites its cause, or it may be an input of the item under which the command runs.
-func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
-	if !x.AtLevel(Level5) || ref.Number == 0 {
-		return false
-	}
-	for source := range lineage.Sources(x.Lease(item)) {
-		if p, _ := ParsePattern(source.Name); ref.Kind == RefKey && p.Match(ref.Key) && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
-			return true
-		}
-	}
-	return x.b.isCited(ref.String())
 }
 
 func (f *forking) ancestry() {

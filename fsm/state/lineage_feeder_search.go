@@ -20,10 +20,9 @@ const aboveAllKeys = "\x7f"
 // feederSearch looks for a feeder that a step must wait for. It goes down the keys, because workers mostly go up:
 // the feeder that it finds then lasts. Pass 0 begins at the last one found, and pass 1 covers all.
 type feederSearch struct {
-	x          *Txn
-	step       *boardpb.Lease
-	patterns   []Pattern
-	passedOver uint64
+	x        *Txn
+	step     *boardpb.Lease
+	patterns []Pattern
 
 	inVain             map[obstacle]bool
 	scanned, stuckWork int
@@ -39,11 +38,13 @@ type obstacle struct {
 func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	step := x.Lease(f.Key)
 	if len(activeAfter(step)) == 0 {
-		x.endFollowUp(f)
+		if x.endFollowUp(f); f.Recheck {
+			x.RecheckFeeders()
+		}
 		return
 	}
 	fed, triggers := widestPatterns(step.After), x.b.triggers.awaited
-	s := feederSearch{x: x, step: step, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
+	s := feederSearch{x: x, step: step, patterns: feederPatterns(slices.Clone(triggers), fed), inVain: map[obstacle]bool{}}
 	x.s.budget.Spend(changePrice(step) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
 	var found, next string
 	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
@@ -54,35 +55,40 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	pass, from := f.Pass, f.From
 	if found == "" && pass == 0 {
 		if found, next = s.scan(cmp.Or(from, step.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
-			pass, from, s.passedOver = 1, aboveAllKeys, 0
+			pass, from = 1, aboveAllKeys
 		}
 	}
 	if found == "" && pass > 0 {
 		found, next = s.scan(from)
 	}
 	if next != "" {
-		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: f.Key, From: next, Pass: pass, PassedOver: s.passedOver})
+		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: f.Key, From: next, Pass: pass})
 		return
 	}
-	if x.endFollowUp(f); isHeld(step) {
-		s.passedOver = step.Lineage.GetGaps().GetFeeders()
-	} else if found != "" || pass == 0 {
-		s.passedOver = 0
+	x.endFollowUp(f)
+	x.setFeeder(step, found, found == "" && pass > 0)
+}
+
+func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool) {
+	old := step.Lineage.GetFeeder()
+	if awaiting, _ := x.awaits(step); awaiting == step.Awaiting && feeder == old && hasNone == step.Lineage.GetNoFeeder() {
+		return
 	}
-	if awaiting, _ := x.awaits(step); awaiting != step.Awaiting || found != step.Lineage.GetFeeder() || s.passedOver != step.Lineage.GetGaps().GetFeeders() {
-		step = CloneLease(step)
-		lineage.Change(step, func(v *boardpb.Lineage) { v.Feeder, v.Gaps.Feeders = found, s.passedOver })
-		x.PutLease(step)
+	step = CloneLease(step)
+	lineage.Change(step, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder = feeder, hasNone })
+	// Without a first match, the feeder decides whether the step is stuck, and with it whatever waits for the step.
+	if x.PutLease(step); step.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(step) {
+		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: aboveAllKeys, Recheck: true})
 	}
 }
 
-// waitsAnyway tells that the whole search can wait until nothing else blocks the step. One that lacks a first match
+// waitsAnyway tells that the whole search can wait until the step could be claimed. One that lacks a first match
 // would count as stuck meanwhile.
 func (s *feederSearch) waitsAnyway() bool {
 	alone := CloneLease(s.step)
 	alone.Lineage = nil
 	awaiting, unmatched := s.x.awaits(alone)
-	return unmatched == 0 && !isHeld(alone) && (awaiting || alone.Unmet > 0)
+	return unmatched == 0 && (isHeld(alone) || awaiting || alone.Unmet > 0)
 }
 
 // scan goes down from a key. It returns a feeder, or the key to go on with if the budget is spent, or neither.
@@ -132,15 +138,8 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 		p, _ := ParsePattern(entry)
 		isPeer = isPeer || slices.Contains(s.step.After, entry) && p.Match(key)
 	})
-	if !l.Posted || isPeer {
-		return false
-	}
-	if l.Pending() && lineage.RootPos(l) < max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) &&
-		(isHeld(l) || s.x.HoldOn(key).Why != boardpb.FieldPaused && !s.waitsInVain(obstacle{name: key})) {
-		return true
-	}
-	s.passedOver++
-	return false
+	return l.Pending() && !isPeer && lineage.RootPos(l) < max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) &&
+		(isHeld(l) || s.x.HoldOn(key).Why != boardpb.FieldPaused && !s.waitsInVain(obstacle{name: key}))
 }
 
 // waitsInVain tells whether an obstacle stays until somebody acts, or until the step has run.
@@ -185,7 +184,7 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 	feeder := l.Lineage.GetFeeder()
 	Patterns(l.After, func(entry string, bit uint32) {
 		p, _ := ParsePattern(entry)
-		inVain = inVain || l.Unmatched&bit != 0 && feeder == "" && !o.viaFeeder && !s.x.SeeksFeeder(l.Key) && !s.x.IsOpen(p)
+		inVain = inVain || l.Unmatched&bit != 0 && feeder == "" && !o.viaFeeder && !s.x.IsOpen(p)
 	})
 	for source := range lineage.Sources(l) {
 		if inVain || source.Link == lineage.Trigger {

@@ -46,12 +46,9 @@ func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
 	return all[len(fed):]
 }
 
-// FeederPatterns lists the patterns of the feeders of a pattern.
-func (b *Board) FeederPatterns(p Pattern) []Pattern {
-	if p.Literal() {
-		return nil
-	}
-	return feederPatterns(slices.Collect(b.Triggers), []Pattern{p})
+// FeederPatterns lists the patterns of the feeders of some patterns.
+func (b *Board) FeederPatterns(fed ...Pattern) []Pattern {
+	return feederPatterns(slices.Collect(b.Triggers), slices.DeleteFunc(slices.Clone(fed), Pattern.Literal))
 }
 
 // OwedItems is how many items of some patterns triggers have yet to post. A trigger that is still going through what
@@ -83,7 +80,6 @@ func (x *Txn) awaitedPrefixes() (prefixes []string) {
 	for _, t := range x.b.triggers.awaited {
 		prefixes = append(prefixes, t.Post)
 	}
-	x.s.budget.Spend(budget.Key * len(prefixes))
 	return prefixes
 }
 
@@ -94,21 +90,38 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 		return
 	}
 	edited := !slices.Equal(old.GetAfter(), l.After) || !sameNeeds(old, l, (*boardpb.Lease).GetNeeds)
-	unblocked := old.Status() == blocked && l.Status() != blocked && old.Lineage.GetFeeder() == ""
-	if len(activeAfter(l)) > 0 && (edited || unblocked || cameBack(old, l)) {
-		patterns := widestPatterns(l.After)
-		if slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) }) {
-			x.seekFeeder(l.Key)
-		}
+	waits := func(l *boardpb.Lease) bool { return l.Status() == blocked || isHeld(l) }
+	searchIsDue := waits(old) && !waits(l) && !l.Lineage.GetNoFeeder()
+	if len(activeAfter(l)) > 0 && (edited || searchIsDue || cameBack(old, l)) && x.IsFed(l) {
+		x.seekFeeder(l.Key)
 	}
 	stopped := old.Pending() && !l.Pending() || isHeld(old) && !isHeld(l)
 	existed := x.b.packedLease(l.Key) != nil
 	mayFreeOne := cameBack(old, l) || existed && (edited || old.GetUnmatched() != l.Unmatched) || stopped && old.Status() == blocked
-	mayStopOne := x.b.lineage.feeders.pairs.Len() > 0 && (edited || stopped &&
+	mayStopOne := x.b.lineage.feeders.pairs.Len() > 0 && (edited && x.isFollowed(l) || stopped &&
 		(l.Status() == blocked || l.Dependents > 0 && l.State == boardpb.LeaseState_LEASE_STATE_PARKED || x.b.lineage.feeders.has(l.Key)))
-	if mayFreeOne || mayStopOne {
+	if (mayFreeOne || mayStopOne) && (x.mayHoldUpFeeders(l) || existed && x.mayHoldUpFeeders(old)) {
 		x.RecheckFeeders()
 	}
+}
+
+// IsFed tells whether an item, which may be nil, comes after the items of a trigger that it may have to wait for.
+func (x *Txn) IsFed(l *boardpb.Lease) bool {
+	if len(l.GetAfter()) == 0 || !x.AtLevel(Level5) {
+		return false
+	}
+	patterns := widestPatterns(l.After)
+	return slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) })
+}
+
+// isFollowed tells whether a pending step came after an item before this Txn.
+func (x *Txn) isFollowed(l *boardpb.Lease) bool {
+	return slices.ContainsFunc(x.groupsMatching(l.Key), func(g *afterGroup) bool { return g.followers > 0 && Covers(g.pattern, l) })
+}
+
+// mayHoldUpFeeders tells whether an item, which may be nil, can be a feeder, or the reason why one is stuck.
+func (x *Txn) mayHoldUpFeeders(l *boardpb.Lease) bool {
+	return l != nil && (l.Dependents > 0 || len(x.TriggersOn(onDone, l.Key)) > 0 || len(l.Needs)+len(l.After) > 0 && x.isFollowed(l))
 }
 
 // RecheckFeeders makes the steps that come after the items of triggers look for a feeder again. The prefixes are those

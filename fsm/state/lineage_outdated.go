@@ -64,6 +64,36 @@ func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*bo
 	return n
 }
 
+// handDownCause runs when a done item goes. The items that it has triggered get its own cause, so a retry of that still finds them.
+func (x *Txn) handDownCause(l *boardpb.Lease) {
+	if l.Lineage.GetCauseItem() == "" || x.Lease(l.Lineage.CauseItem) == nil {
+		return
+	}
+	handDown := func(v *boardpb.Lineage) {
+		if lineage.CauseIsOutdated(v) {
+			v.Gaps.OutdatedBy = l.Lineage.CauseItem
+		}
+		v.CauseItem, v.CauseGeneration = l.Lineage.CauseItem, l.Lineage.CauseGeneration
+	}
+	change := func(user *boardpb.Lease) {
+		if x.s.budget.Spend(budget.Key); user.GetLineage().GetCauseItem() == l.Key && user.Lineage.CauseGeneration == l.Generation {
+			x.s.budget.Spend(changePrice(user))
+			user = CloneLease(user)
+			lineage.Change(user, handDown)
+			x.PutLease(user)
+		}
+	}
+	for _, ch := range leaseTable.staged(x).list { // this Txn may have handed l down to them
+		change(ch.v)
+	}
+	eachPair(&x.b.lineage.triggered.pairs, l.Key+"\x00", func(_, key string) bool { change(x.Lease(key)); return true })
+	x.firingsFor(l, func(f *boardpb.Firing) {
+		f = proto.CloneOf(f)
+		handDown(f.Lineage)
+		firingTable.put(x, keyOfFiring(f), f, false)
+	})
+}
+
 // advanceOutdated takes one pass for each index of users. A held user that ends meanwhile moves to a later index.
 func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.s.budget.Spend(budget.Change)

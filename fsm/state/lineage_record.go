@@ -23,6 +23,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	for _, text := range [...]string{v.CauseItem, v.Chain, v.ParentPoster, v.Feeder, v.SparedFor} {
 		e.str(text)
 	}
+	e.flag(v.NoFeeder)
 	if e.flag(v.Gaps != nil); v.Gaps != nil {
 		for _, n := range [...]uint64{v.Gaps.Gone, v.Gaps.PerhapsGone, v.Gaps.Parked, v.Gaps.Feeders} {
 			e.u64(n)
@@ -43,7 +44,7 @@ func (r *reader) lineage(l *boardpb.Lease) {
 		return
 	}
 	l.Lineage = &boardpb.Lineage{Event: boardpb.TriggerEvent(r.u64()), CauseGeneration: r.u64(), RootPos: r.u64(), Depth: r.u32(), AfterPos: r.u64(),
-		EndedRev: r.u64(), OutdatedRev: r.u64(), CauseItem: r.str(), Chain: r.str(), ParentPoster: r.str(), Feeder: r.str(), SparedFor: r.str()}
+		EndedRev: r.u64(), OutdatedRev: r.u64(), CauseItem: r.str(), Chain: r.str(), ParentPoster: r.str(), Feeder: r.str(), SparedFor: r.str(), NoFeeder: r.flag()}
 	if r.flag() {
 		l.Lineage.Gaps = &boardpb.InputGaps{Gone: r.u64(), PerhapsGone: r.u64(), Parked: r.u64(), Feeders: r.u64(), OutdatedBy: r.str()}
 	}

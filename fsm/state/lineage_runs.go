@@ -159,13 +159,18 @@ func (x *Txn) goneFor(step *boardpb.Lease, entry string) (gone, perhaps uint64) 
 	return gone, perhaps
 }
 
-// eachRunsOf calls each for the patterns with a record that cover an item. The result must not depend on their order.
+// eachRunsOf calls each for the patterns with a record that cover an item, in their order.
 func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
+	entries := make([]string, 0, 4)
 	x.b.lineage.runs.patterns.matching(l.Key, func(p Pattern) {
 		if x.s.budget.Spend(budget.Key); Covers(p, l) {
-			each(p.text)
+			entries = append(entries, p.text)
 		}
 	})
+	slices.Sort(entries)
+	for _, entry := range entries {
+		each(entry)
+	}
 }
 
 // beginRuns runs when an item is completed.
@@ -203,6 +208,7 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
 		v := x.editRuns(entry)
 		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.EndedRev(l) })].Gone++
+		x.keepFlags(l, entry)
 	})
 }
 

@@ -122,7 +122,7 @@ func (x *Txn) Remove(key string) (version uint64) {
 		x.head.keys--
 	}
 	l := x.Lease(key)
-	x.countGone(l)
+	x.noteRemoval(l)
 	x.noteLost(l)
 	x.endRunsOf(l)
 	x.linkNeeds(l, nil)

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/lineage"
@@ -51,11 +52,27 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 			*list = append(*list, m)
 		}
 	})
-	if count == 0 && lineage.Gaps(l) == nil {
+	gaps := gapsWithFeeders(b, l)
+	if count == 0 && gaps == nil {
 		return nil
 	}
 	named := min(count, inputMarksNamed)
-	return &boardpb.InputNotes{Marks: append(wrong, unknown...)[:named], MoreMarks: uint64(count - named), Gaps: lineage.Gaps(l)}
+	return &boardpb.InputNotes{Marks: append(wrong, unknown...)[:named], MoreMarks: uint64(count - named), Gaps: gaps}
+}
+
+// gapsWithFeeders adds the unfinished feeders of a step to its stored gaps. The item may be nil.
+func gapsWithFeeders(b *state.Board, l *boardpb.Lease) *boardpb.InputGaps {
+	var fed []state.Pattern
+	state.Patterns(l.GetAfter(), func(entry string, _ uint32) {
+		p, _ := state.ParsePattern(entry)
+		fed = append(fed, p)
+	})
+	n, gaps := board.CountFeeders(b, 0, l.GetKey(), fed...), lineage.Gaps(l) // with 0, all that are pending count as later
+	if n.Later+n.Parked > 0 {
+		gaps = cmp.Or(proto.CloneOf(gaps), &boardpb.InputGaps{})
+		gaps.Feeders = n.Later + n.Parked
+	}
+	return gaps
 }
 
 // eachInputMark visits the marks of an item's input, of the work that earlier attempts left, and of the results of its prerequisites.

@@ -55,7 +55,7 @@ func feedersOf(b *state.Board, fed state.Pattern, q *wirepb.FeedersQuery) *wirep
 		return nil
 	}
 	postedBefore := cmp.Or(q.PostedBefore, b.Head().NextQueuePos)
-	n := board.CountFeeders(b, fed, postedBefore, q.UnderItem)
+	n := board.CountFeeders(b, postedBefore, q.UnderItem, fed)
 	out := &wirepb.Feeders{Awaited: n.Awaited, Later: n.Later, Paused: n.Paused, Parked: n.Parked, Stuck: n.Stuck, PostedBefore: postedBefore}
 	for _, p := range patterns {
 		if b.Scope().Overlaps(p) {
