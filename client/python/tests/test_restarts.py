@@ -23,6 +23,7 @@ def test_a_lone_node_names_the_lost_majority_and_never_looks_empty(binary, tmp_p
                 pass
         assert status["unapplied_entries"] > 0
         assert status["boards"] == []
+        assert "has yet to replay" in status["notes"][0]
 
         # The node knows its own certificate, but the token is in the log that it has not applied.
         for credential in ({"token": token}, {"cert": tmp_path / "n0.crt", "key_file": tmp_path / "n0.key"}):

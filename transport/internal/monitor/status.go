@@ -108,7 +108,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 	if answer.Cluster = query.ShownCluster(view, actor); answer.UnappliedEntries == 0 {
 		answer.Boards, answer.Memory = query.BoardRows(view, actor), query.MemoryBudget(view)
 	} else {
-		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the boards are not shown, because node %s has yet to replay its log up to entry %d; "+
+		answer.Notes = append(answer.Notes, fmt.Sprintf("the boards are not shown, because node %s has yet to replay its log up to entry %d; "+
 			"it does that as soon as there is a leader", s.Member.Self.Name, view.Applied()+answer.UnappliedEntries))
 	}
 	answer.RecentElections = recentElections(view.Cluster(), n.Wall())
@@ -132,7 +132,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 			answer.Warnings = append(answer.Warnings, state.CertificateWarning)
 		}
 	}
-	answer.Notes = slices.Concat(graceNotes(view, answer.Nodes), refusedUploadNotes(answer.Nodes))
+	answer.Notes = append(answer.Notes, slices.Concat(graceNotes(view, answer.Nodes), refusedUploadNotes(answer.Nodes))...)
 	s.judge(answer, voters, local)
 	return answer
 }
