@@ -174,6 +174,14 @@ func randomHex(n int) string {
 // submit completes a new command of this board and sends it.
 func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	b.address(ctx, cmd)
+	if cmd.GetEnqueue() != nil && cmd.UnderItem == "" && b.itemIn(ctx, jobKey{}) != "" {
+		named := proto.CloneOf(cmd)
+		named.UnderItem = b.itemIn(ctx, jobKey{})
+		// A cluster below feature level 4 refuses the name, and would have no use for it.
+		if ans, err := b.resubmit(ctx, named); cmp.Or(ans.result.GetCode(), CodeOf(err)) != boardpb.Code_CODE_NOT_ACTIVE {
+			return ans, err
+		}
+	}
 	return b.resubmit(ctx, cmd)
 }
 
@@ -181,7 +189,7 @@ func (b *Board) address(ctx context.Context, cmd *boardpb.Command) {
 	cmd.Board = b.name
 	cmd.Incarnation = b.Incarnation()
 	cmd.CallId = stringFrom(ctx, callIDKey)
-	if key := itemBehind(ctx, cmd); key != "" {
+	if key := b.itemBehind(ctx, cmd); key != "" {
 		cmd.UnderItem = key
 	}
 }

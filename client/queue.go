@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -30,6 +31,17 @@ func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOpti
 	return queue, at, err
 }
 
+// QueueWithFeeders is Queue, and also counts the unfinished items whose completion makes triggers post items of the pattern.
+// A wait passes 0 at first, and then Feeders.PostedBefore of the last answer, so that later items cannot prolong it.
+func (b *Board) QueueWithFeeders(ctx context.Context, pattern string, postedBefore uint64, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
+	own := cmp.Or(b.itemIn(ctx, jobKey{}), b.itemIn(ctx, underItemKey{}))
+	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Feeders: &wirepb.FeedersQuery{PostedBefore: postedBefore, UnderItem: own}}, opts)
+	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // an older node knows no feeders
+		return b.Queue(ctx, pattern, opts)
+	}
+	return queue, at, err
+}
+
 func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Queue{Queue: q}})
 	queue := resp.GetQueue()
@@ -42,8 +54,11 @@ func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOp
 }
 
 // MoreToCome tells whether an item of a queue can still be completed without anybody steering it, or the queue
-// is open. Unlike [WorkProgress.Left], it counts the items that are assigned to other names.
-func MoreToCome(queue *wirepb.QueueAnswer) bool { return queue.GetOpen() || canSucceed(queue) > 0 }
+// is open. Unlike [WorkProgress.Left], it counts the items that are assigned to other names, and the awaited
+// feeders of [Board.QueueWithFeeders].
+func MoreToCome(queue *wirepb.QueueAnswer) bool {
+	return queue.GetOpen() || canSucceed(queue)+queue.GetFeeders().GetAwaited() > 0
+}
 
 func canSucceed(queue *wirepb.QueueAnswer) uint64 {
 	c := queue.GetCounts()

@@ -45,19 +45,26 @@ const (
 )
 
 // WaitForQueue waits until no item of a pattern can finish unless somebody steers it, and the queue is not open.
-// All items are then done, unless the answer counts parked, cancelled or blocked ones. A pattern without items
-// ends the wait at once. It goes on through outages. If ctx ends first, it returns the context's error with the
-// last answer, which may be nil.
+// All items are then done, unless the answer counts parked, cancelled or blocked ones. It also waits for the items
+// that triggers owe, and for the feeders that exist now and can run; the answer counts the other feeders. A pattern
+// without items or feeders ends the wait at once. It goes on through outages. If ctx ends first, it returns the
+// context's error with the last answer, which may be nil.
 func (b *Board) WaitForQueue(ctx context.Context, pattern string) (*wirepb.QueueAnswer, error) {
+	return b.WaitForQueueFunc(ctx, pattern, func(*wirepb.QueueAnswer) {})
+}
+
+// WaitForQueueFunc is WaitForQueue, and calls waiting with each count after which the wait goes on.
+func (b *Board) WaitForQueueFunc(ctx context.Context, pattern string, waiting func(*wirepb.QueueAnswer)) (*wirepb.QueueAnswer, error) {
 	var last *wirepb.QueueAnswer
 	for pause := firstQueuePoll; ; pause = min(2*pause, lastQueuePoll) {
 		began := time.Now()
-		queue, _, err := b.Queue(ctx, pattern, ReadOptions{})
+		queue, _, err := b.QueueWithFeeders(ctx, pattern, last.GetFeeders().GetPostedBefore(), ReadOptions{})
 		switch {
 		case err == nil && !MoreToCome(queue):
 			return queue, nil
 		case err == nil:
 			last, pause = queue, max(pause, min(4*time.Since(began), slowestQueuePoll))
+			waiting(queue)
 		case !survivable(err):
 			return last, cmp.Or(ctx.Err(), err)
 		}

@@ -14,11 +14,13 @@ import (
 
 // FollowOptions are the options of FollowResults. The zero value follows until the context ends.
 type FollowOptions struct {
-	// UntilEmpty ends the sequence once no matching item can finish without an operator, and the queue is not open.
+	// UntilEmpty ends the sequence when [Board.WaitForQueue] would return.
 	UntilEmpty bool
 	// Listed is called once the items that were done at the start have been yielded. It learns how
 	// many matching items the board had removed by then, or gets nil from a node that does not count them.
 	Listed func(removed *wirepb.RemovedCount)
+	// Counted gets each count of the queue: one at the start, and with UntilEmpty one whenever no result has come for a second.
+	Counted func(*wirepb.QueueAnswer)
 }
 
 // FollowResults yields the done items of a pattern, and then every item as it is completed. Each
@@ -69,11 +71,13 @@ type follower struct {
 	listed    map[completion]bool // what the first listing yielded, until the events are past it
 	listedRev uint64
 	nextRev   uint64 // the events below it have been handled
+
+	queue *wirepb.QueueAnswer // the latest count
 }
 
 // run opens the watch before it lists, so that no completion falls between the two.
 func (f *follower) run(ctx context.Context) error {
-	_, start, err := f.b.Queue(ctx, f.pattern, ReadOptions{})
+	start, err := f.count(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,6 +100,17 @@ func (f *follower) run(ctx context.Context) error {
 	}
 	defer rest.Close()
 	return f.follow(ctx, rest, false)
+}
+
+func (f *follower) count(ctx context.Context) (Read, error) {
+	queue, at, err := f.b.QueueWithFeeders(ctx, f.pattern, f.queue.GetFeeders().GetPostedBefore(), ReadOptions{})
+	if err != nil {
+		return at, err
+	}
+	if f.queue = queue; f.opts.Counted != nil {
+		f.opts.Counted(queue)
+	}
+	return at, nil
 }
 
 func (f *follower) watch(ctx context.Context, noFollow bool) (*Watch, error) {
@@ -135,8 +150,8 @@ func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) er
 		case err != nil:
 			return err
 		case untilEmpty && len(events) == 0:
-			queue, _, err := f.b.Queue(ctx, f.pattern, ReadOptions{})
-			if err != nil && !f.outage(ctx, err) || err == nil && !MoreToCome(queue) {
+			_, err := f.count(ctx)
+			if err != nil && !f.outage(ctx, err) || err == nil && !MoreToCome(f.queue) {
 				return err
 			}
 		}

@@ -42,7 +42,8 @@ type Steered struct {
 	Forbidden  uint64 // items that the caller may not change
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, or would wait for themselves
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
-	Outdated   uint64 // done and held items that keep a result which Retry sent back; see RetryOptions.Dependents
+	Outdated   uint64 // done, held and triggered items that keep a result which Retry sent back; see RetryOptions.Dependents
+	Withdrawn  uint64 // items that triggers had posted for such a result, and that Retry cancelled
 
 	outdatedKeys [10]string // an array keeps the type comparable
 }
@@ -187,6 +188,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		total.Forbidden += tally.GetForbidden()
 		total.Done += tally.GetDone()
 		total.Skipped += tally.GetSkipped()
+		total.Withdrawn += tally.GetWithdrawn()
 		total.Outdated += tally.GetOutdated()
 		copy(total.outdatedKeys[:], withoutRepeats(append(total.OutdatedKeys(), tally.GetOutdatedKeys()...)))
 		if items.Progress != nil {

@@ -4,11 +4,13 @@ import (
 	"context"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
 // AddTrigger makes the board post one item for each event that matches. Result.Key is the pattern of those items, for
-// [Board.Work]. Adding the same trigger again changes nothing, and another one of that name is ErrExists.
+// [Board.Work]. Adding the same trigger again changes nothing, and another one of that name is ErrExists. From
+// feature level 5 on, a MaxDepth other than 0 replaces that of the same trigger. [Board.TriggerWarning] finds circles.
 //
 // The caller must be an orchestrator or an operator, and the cluster must be at feature level 4.
 func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, error) {
@@ -26,10 +28,20 @@ func (b *Board) Triggers(ctx context.Context, opts ReadOptions) (*wirepb.Trigger
 	return resp.GetTriggers(), at, err
 }
 
+// TriggerWarning is a sentence if the items of a trigger fire it again, directly or through other triggers, and otherwise "".
+// It cannot know what the jobs of those items will write.
+func (b *Board) TriggerWarning(ctx context.Context, name string) (string, error) {
+	list, _, err := b.Triggers(ctx, ReadOptions{})
+	return triggertext.Circle(list.GetTriggers(), name), err
+}
+
 // Depth is how many triggers in a row led to the item. It is 0 for ordinary work.
 func (l *Lease) Depth() int { return int(l.claimed.GetDepth()) }
 
-type underItemKey struct{}
+type (
+	underItemKey struct{}
+	jobKey       struct{}
+)
 
 // underItem is the item that a context names. Without a board, it holds for every board.
 type underItem struct {
@@ -43,6 +55,22 @@ func UnderItem(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, underItemKey{}, underItem{key: key})
 }
 
+// InJob says that the calls made with ctx come from the job of an item. A wait then leaves that item out of its feeders,
+// and whoever posted it may cancel what the job enqueues. The context of a [Lease] says so already. Unlike [UnderItem],
+// it is safe at every feature level.
+func InJob(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, jobKey{}, underItem{key: key})
+}
+
+// itemIn is the item of this board that ctx has under jobKey or underItemKey, or "".
+func (b *Board) itemIn(ctx context.Context, kind any) string {
+	item, _ := ctx.Value(kind).(underItem)
+	if own := item.board; own == nil || own.name == b.name && (b.Incarnation() == "" || b.Incarnation() == own.Incarnation()) {
+		return item.key
+	}
+	return ""
+}
+
 // underLeases names the shallowest of some items, as the board does for a loop that holds several.
 func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 	first := leases[0]
@@ -51,21 +79,21 @@ func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 			first = l
 		}
 	}
+	if len(leases) == 1 && first.claimed.GetVersion() > 0 { // a key without a value is a lock
+		ctx = context.WithValue(ctx, jobKey{}, underItem{first.Key(), first.loop.b})
+	}
 	if first.Depth() == 0 {
 		return ctx
 	}
 	return context.WithValue(ctx, underItemKey{}, underItem{first.Key(), first.loop.b})
 }
 
-// itemBehind is the item that ctx names, for a command that can fire a trigger without naming a lease.
-func itemBehind(ctx context.Context, cmd *boardpb.Command) (key string) {
+// itemBehind is the item that ctx names, for a command that can fire a trigger or make an item run without naming a lease.
+func (b *Board) itemBehind(ctx context.Context, cmd *boardpb.Command) string {
 	switch cmd.Op.(type) {
 	case *boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Txn, *boardpb.Command_Enqueue, *boardpb.Command_Invalidate,
-		*boardpb.Command_Post, *boardpb.Command_EditItems:
-		item, _ := ctx.Value(underItemKey{}).(underItem)
-		if b := item.board; b == nil || b.name == cmd.Board && (cmd.Incarnation == "" || cmd.Incarnation == b.Incarnation()) {
-			key = item.key
-		}
+		*boardpb.Command_Post, *boardpb.Command_EditItems, *boardpb.Command_RetryItems, *boardpb.Command_Reopen, *boardpb.Command_Unpark:
+		return b.itemIn(ctx, underItemKey{})
 	}
-	return key
+	return ""
 }

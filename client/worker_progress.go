@@ -22,6 +22,7 @@ type WorkProgress struct {
 	Running   uint64
 	Elapsed   time.Duration
 	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
+	// The last report also has its feeders, for which no worker waits.
 	Queue *wirepb.QueueAnswer
 }
 
@@ -131,7 +132,7 @@ func (w *worker) finalProgress() {
 	}
 	ctx, cancel := w.callContext(partingTime)
 	defer cancel()
-	queue, _, _ := w.b.Queue(ctx, w.opts.Pattern, ReadOptions{}) // nil says that the board did not tell
+	queue, _, _ := w.b.QueueWithFeeders(ctx, w.opts.Pattern, 0, ReadOptions{}) // nil says that the board did not tell
 	w.tellProgress(queue)
 }
 

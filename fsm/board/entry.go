@@ -300,6 +300,9 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if space.Mode == boardpb.Mode_MODE_LEASED {
 		followPost(x, w.key, lease, w.after)
 	}
+	if posts && x.AtLevel(state.Level5) {
+		noteParent(x, w)
+	}
 	succeeded(x, w.key)
 	kind, n := boardpb.Kind_KIND_SET, x.Counters()
 	if w.append {

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -110,6 +111,9 @@ func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) 
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next, Namespace: readyBelow(x, pattern)}
 	describePassedOver(x, r, p, spaces)
+	if owed := x.OwedItems(p); owed > 0 {
+		counts.Blocked, r.Field = counts.Blocked+owed, cmp.Or(r.Field, fieldOwed)
+	}
 	return r
 }
 

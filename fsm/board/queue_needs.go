@@ -40,10 +40,11 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 		r.NeedsMarks = true
 	}
 	r.NeedsMarks = r.NeedsMarks || x.IsFed(l) // the node counts the feeders
-	if gaps := lineage.Gaps(l); gaps != nil {
-		r.InputNotes = &boardpb.InputNotes{Gaps: gaps}
+	origin := x.OriginOf(r.Key)
+	if gaps, deleted := lineage.Gaps(l), deletedCause(x, origin); gaps != nil || deleted != "" {
+		r.InputNotes = &boardpb.InputNotes{Gaps: gaps, DeletedCause: deleted}
 	}
-	r.Depth = x.OriginOf(r.Key).Depth
+	r.Depth = origin.Depth
 	r.HasAttachments = x.HasAttachments() && jobMayGetFiles(x, l)
 	for _, key := range l.GetNeeds() {
 		one := &boardpb.Need{Key: key, Purged: true}

@@ -63,6 +63,10 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		case exists && o.SkipExisting, taken:
 			keepExisting(x, item, i, progress, tally)
 			continue
+		case exists && o.AcceptIdentical && isIdentical(x, l, item):
+			out.Key, out.Version = item.Key, inputOf(x, l).Version
+			keepExisting(x, item, i, progress, tally)
+			continue
 		case exists:
 			r = existsAlready(x, item.Key)
 		default:
@@ -180,6 +184,9 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 	if n == 0 || n > state.MaxEnqueue {
 		return bad("items", "%d items; send 1 to %d at a time", n, state.MaxEnqueue)
 	}
+	if o.SkipExisting && o.AcceptIdentical {
+		return bad("accept_identical", "skip_existing accepts every item that exists, so give only one of the two")
+	}
 	if b := o.Backlog; b != nil {
 		if b.Id == "" || b.Total < n || b.Offset > b.Total-n {
 			return bad("backlog", "it needs an id, and a total of at least the offset plus these %d items", n)
@@ -294,7 +301,7 @@ const (
 func explainQueue(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == fieldPosted && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
-		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: {why $key}"
+		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: {why $key}; with accept_identical, posting the very same item again is no conflict"
 	case r.Field == fieldNoItem && r.Outcome == boardpb.Outcome_OUTCOME_HELD:
 		return fmt.Sprintf("%s cannot be posted while %s holds it by name", r.Key, r.Holder),
 			"post again when it is released, or choose another key; {why $key} shows the lease"

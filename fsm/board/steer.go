@@ -128,11 +128,12 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 	return nil
 }
 
-// recallSteered finds the count of done or outdated items beside the list of numbers, which a node of feature level 3 that
+// recallSteered finds the counts of done, outdated and withdrawn items beside the list of numbers, which a node of feature level 3 that
 // restores a backup could not read if it were longer.
 func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	if recallTally(x, k, r); r.Tally != nil && x.Command().GetRetryItems() != nil {
 		r.Tally.Outdated, r.Tally.OutdatedKeys, r.Limit = k.Number, strings.Fields(k.Who), 0
+		r.Tally.Withdrawn, r.Got = k.Got, 0
 	} else if r.Tally != nil {
 		r.Tally.Done, r.Limit = k.Number, 0
 	}

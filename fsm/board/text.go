@@ -153,6 +153,9 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 		if c.Cancelled > 0 {
 			message += fmt.Sprintf(", %d cancelled", c.Cancelled)
 		}
+		if r.Field == fieldOwed {
+			return message + "; triggers wait for room on the board to post more", "make room with {purge-done PATTERN}, or raise max_board_bytes"
+		}
 		if r.Open {
 			return message, "claim with a wait: the queue is open, so more items are coming"
 		}

@@ -26,6 +26,7 @@ const (
 	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state: the key is its name
 	fieldTriggerPost  = "post"    // wrong_mode: no leased namespace has all its items
 	fieldTriggerAsker = "asker"   // bad_request: a trigger on questions names a key
+	fieldOwed         = "owed"    // timeout: triggers have yet to post items of the pattern
 )
 
 const questionEvent = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION

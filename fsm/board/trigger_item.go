@@ -1,6 +1,7 @@
 package board
 
 import (
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/lineage"
@@ -59,9 +60,26 @@ func inheritDepth(x *state.Txn, l *boardpb.Lease) {
 	if !x.AtLevel(state.Level5) || !x.HasTriggers() && l.Lineage == nil {
 		return
 	}
-	if origin := OriginOfWork(x); origin.Depth+l.Lineage.GetDepth() > 0 {
+	origin := OriginOfWork(x)
+	if origin.Depth == 0 && x.Command().GetUnderItem() == "" {
+		origin = originOfReview(x, l)
+	}
+	if origin.Depth+l.Lineage.GetDepth() > 0 {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Depth, v.Chain = origin.Depth, origin.Chain })
 	}
+}
+
+// originOfReview is that of an item which a trigger has posted for the latest result of l, and which the caller has finished.
+func originOfReview(x *state.Txn, l *boardpb.Lease) state.Origin {
+	for _, walk := range x.WaitersOf(l) {
+		for key := walk.Next(); key != "" && walk.Link == lineage.Trigger && !x.Budget().Overdrawn(); key = walk.Next() {
+			x.Budget().Spend(budget.Read)
+			if review := x.Lease(key); review.GetLineage().GetCauseGeneration() == l.Generation && wasFinishedByCaller(x, review) {
+				return x.OriginOf(key)
+			}
+		}
+	}
+	return state.Origin{}
 }
 
 // isRemovedSource tells whether a ref that the board lacks may be cited all the same. It gives the key of a cause its version.
@@ -71,6 +89,17 @@ func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 		*ref = cause
 	}
 	return x.MayCiteRemoved(*ref, origin.Item)
+}
+
+// deletedCause is the version of which an item's input is a copy, if that has been deleted since.
+func deletedCause(x *state.Txn, origin state.Origin) string {
+	if origin.Cause == "" || !x.AtLevel(state.Level5) {
+		return ""
+	}
+	if cause, _ := state.ParseRef(origin.Cause); cause.Kind == state.RefKey && state.CauseWasDeleted(x.Key(cause.Key), x.Space(cause.Key), cause.Number) {
+		return refOf(cause.Key, cause.Number)
+	}
+	return ""
 }
 
 // PostTriggered posts an item under a key that has no record, for which the caller has made room. With a reason, it

@@ -63,6 +63,16 @@ func (b *Board) OwedItems(patterns ...Pattern) (n uint64) {
 	return n
 }
 
+// OwedItems is the same for a claim. What this Txn staged does not show.
+func (x *Txn) OwedItems(p Pattern) (n uint64) {
+	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, items uint64) {
+		if x.AtLevel(Level5) && !p.Literal() && postsInto(prefix, p) {
+			n += items
+		}
+	})
+	return n
+}
+
 func eachOwed(owed *numberMap, triggers []*boardpb.Trigger, each func(prefix string, items uint64)) {
 	if owed != nil {
 		owed.Scan(func(prefix string, items uint64) bool { each(prefix, items); return true })

@@ -250,10 +250,10 @@ func patternOf(r *boardpb.QueueRule) Pattern {
 	return p
 }
 
-// FinishedRules lists the finishing rules that this Txn has left without a pending item.
+// FinishedRules lists the finishing rules that this Txn has left without a pending or owed item.
 func (x *Txn) FinishedRules() (finished []Pattern) {
 	for _, r := range x.rules {
-		if r.counts.pending+r.staged.pending == 0 && x.Rule(r.pattern.text).GetFinishing() {
+		if r.counts.pending+r.staged.pending == 0 && x.Rule(r.pattern.text).GetFinishing() && x.OwedItems(r.pattern) == 0 {
 			finished = append(finished, r.pattern)
 		}
 	}

@@ -94,8 +94,10 @@ func (s *step) selects(l *boardpb.Lease) bool {
 	return l.GetPosted() && slices.Contains(s.statuses, l.Status()) && (s.upToRev == 0 || l.Rev <= s.upToRev) && s.names(l.Key)
 }
 
+// mayChange lets the poster of a parent only cancel its children, because an edit would put words into the worker's mouth.
 func (s *step) mayChange(l *boardpb.Lease) bool {
-	return s.isAdmin || board.Poster(s.x, l) == board.Caller(s.x)
+	return s.isAdmin || board.Poster(s.x, l) == board.Caller(s.x) ||
+		s.x.Command().GetCancelItems() != nil && l.Lineage.GetParentPoster() == board.Caller(s.x)
 }
 
 // full tells whether the step has changed as much as it may.

@@ -46,7 +46,6 @@ func member(ctx context.Context, board *client.Board, args []string) error {
 	case "write":
 		return write(ctx, board, args[1])
 	case "repair":
-		// The item's result would cite the invalidated finding and be flagged, so the summary is a write of its own.
 		return board.Work(ctx, client.WorkOptions{Pattern: toRepair + "*", MaxAttempts: maxAttempts, UntilEmpty: true},
 			func(ctx context.Context, _ *client.Lease) (client.Done, error) {
 				return client.Done{}, write(ctx, board, args[1])

@@ -76,5 +76,5 @@ func mayOverwrite(r refusal) bool {
 
 // queueStands reports that no item will become ready by itself.
 func queueStands(r refusal) bool {
-	return r.Counts != nil && r.Counts.Ready+r.Counts.Held+r.Counts.Delayed == 0
+	return r.Counts != nil && r.Field != "feeders" && r.Counts.Ready+r.Counts.Held+r.Counts.Delayed == 0
 }

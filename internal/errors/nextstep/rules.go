@@ -54,7 +54,7 @@ var rules = []rule{
 	// Conflicts.
 	{after: "conflict forbidden", when: field("once"), step: "leave_it",
 		http: "it is written once, so leave it as it is", tool: "Leave it as it is; to see it, call {bb_read}"},
-	{after: "conflict", when: field("posted"), step: "choose_key", http: "choose another key, or look at the item: {get $key}",
+	{after: "conflict", when: field("posted"), step: "choose_key", http: "choose another key, or look at the item: {get $key}; with accept_identical, posting the very same item again is no conflict",
 		tool: "New work needs a new key. To see this one, call {bb_read}"},
 	{after: "conflict", when: field("hook"), step: "retry"},
 	{after: "conflict", when: field("expect"), step: "look"},
@@ -182,6 +182,8 @@ var rules = []rule{
 	{after: "timeout", when: func(r refusal) bool { return r.Counts != nil && r.Namespace != "" }, step: "other_work",
 		say:  "{word $key} is one level, and nested items are ready: {claim-next $nested}",
 		tool: "Nested items are ready. To take one, call {bb_claim} with next $nested"},
+	{after: "timeout", when: both(queueStands, field("owed")), step: "ask_operator",
+		tool: "Tell your user: more work comes once somebody purges finished items or raises max_board_bytes. To keep waiting, " + again},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Parked > 0 }, step: "ask_operator",
 		tool: "Tell your user: parked items, and those that need them, wait until somebody retries them with {bb_steer}. To see why, call {bb_claims} with status parked"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Blocked > 0 && r.Counts.Cancelled > 0 }, step: "ask_operator",

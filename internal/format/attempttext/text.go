@@ -66,7 +66,7 @@ func Course(a *wirepb.AttemptRow) string {
 		text += " after " + span(a.RanMs)
 	}
 	cause := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(a.EndedBy.String(), "ENDED_BY_")), "_", " ")
-	if a.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(a.Reason, "stopped by ") { // see board.Redo
+	if a.Stopped {
 		cause = "requeued"
 	}
 	return text + ": " + cause + labelled(": ", brief(a.Reason))

@@ -54,6 +54,7 @@ func Attempt(row *wirepb.AttemptRow) Object {
 		o.Add("ended_by", EnumWord(row.EndedBy.String(), "ENDED_BY_"))
 	}
 	o.AddSet("reason", row.Reason)
+	o.AddSet("stopped", row.Stopped)
 	if row.QuietMs != nil {
 		o.Add("quiet_ms", *row.QuietMs)
 	}

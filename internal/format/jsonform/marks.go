@@ -42,6 +42,18 @@ func addInputNotes(o *Object, notes *boardpb.InputNotes) {
 	o.AddSet("input_warnings", marktext.InputWarnings(notes))
 	o.AddSet("input_marks", Each(notes.Marks, markObject))
 	o.AddSet("more_input_marks", notes.MoreMarks)
+	o.AddSet("input_gaps", gapsObject(notes.Gaps))
+	o.AddSet("deleted_cause", notes.DeletedCause)
+}
+
+// gapsObject counts what an input lacks. It is nil for nil.
+func gapsObject(gaps *boardpb.InputGaps) (o Object) {
+	o.AddSet("gone", gaps.GetGone())
+	o.AddSet("perhaps_gone", gaps.GetPerhapsGone())
+	o.AddSet("parked", gaps.GetParked())
+	o.AddSet("feeders", gaps.GetFeeders())
+	o.AddSet("outdated_by", gaps.GetOutdatedBy())
+	return o
 }
 
 func invalidationObject(v *boardpb.Invalidation) Object {

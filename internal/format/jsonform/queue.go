@@ -7,6 +7,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -37,6 +38,18 @@ func Unfinished(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
 	return total, strings.Join(parts, ", ")
 }
 
+// StillToPost has the members that say what triggers will add to a queue.
+func StillToPost(q *wirepb.QueueAnswer) (o Object) {
+	o.AddSet("owed", q.GetOwed())
+	if f := q.GetFeeders(); f != nil {
+		feeders := Obj("awaited", f.Awaited, "later", f.Later, "paused", f.Paused, "parked", f.Parked, "stuck", f.Stuck, "posted_before", f.PostedBefore)
+		feeders.AddSet("patterns", f.Patterns)
+		feeders.AddSet("note", triggertext.Feeders(q))
+		o.Add("feeders", feeders)
+	}
+	return o
+}
+
 // ItemResult is a done item with its input and its result.
 func ItemResult(item *wirepb.ItemResult) Object {
 	o := Obj("key", item.Key, "input", Raw(item.Input), "result", Raw(item.Result), "worker", item.Worker,
@@ -47,6 +60,9 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	o.AddSet("input_ref", item.InputRef)
 	o.AddSet("input_mark", markObject(item.InputMark))
 	o.AddSet("result_mark", markObject(item.ResultMark))
+	if item.Gaps != nil {
+		addInputNotes(&o, &boardpb.InputNotes{Gaps: item.Gaps})
+	}
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)

@@ -16,6 +16,7 @@ func Steered(s client.Steered, dryRun bool) Object {
 	o.AddSet("done", s.Done)
 	o.AddSet("outdated", s.Outdated)
 	o.AddSet("outdated_keys", s.OutdatedKeys())
+	o.AddSet("withdrawn", s.Withdrawn)
 	o.AddSet("dry_run", dryRun)
 	return o
 }
@@ -70,5 +71,5 @@ func QueueSteering(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("open", q.GetOpen())
 	o.AddSet("for_others", q.GetForOthers())
 	o.AddSet("rules", Each(q.GetRules(), Rule))
-	return o
+	return append(o, StillToPost(q)...)
 }

@@ -37,6 +37,9 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 	if warnings = Missing(notes.GetGaps()); notes.GetGaps().GetOutdatedBy() != "" {
 		warnings = append(warnings, Outdated(notes.Gaps.OutdatedBy))
 	}
+	if ref := notes.GetDeletedCause(); ref != "" {
+		warnings = append(warnings, "the input is a copy of "+ref+", which has been deleted since")
+	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"reflect"
 	"slices"
@@ -16,7 +17,7 @@ func queueRoutes() group {
 	const requeued = "...Result count:int skipped?:int dry_run?:bool"
 	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool"
 	const files = " attachments?:[Attachment] input_attachments?:[Attachment] input_ref?"
-	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef"
+	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef input_warnings?:[string] input_gaps?:InputGaps"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
 			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int"},
@@ -27,7 +28,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/items/unpark", id: "unparkItems", summary: "Make parked items claimable again",
 			handler: handle(unparkItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
-			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string]"},
+			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
 			handler: handle(cancelItems), answer: steered},
 		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
@@ -37,15 +38,16 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",
 			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
-			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule] sums?:{number}"},
+			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
-				" all_done?:bool counts?:Counts"},
+				" all_done?:bool counts?:Counts feeders?:Feeders"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason?
 			changed_at?:time counts?:Counts`,
+		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
 		"Rate":           "count:int per_ms:int",
 		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing" + files + marks,
 		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing" + files + marks,
@@ -72,6 +74,7 @@ func postItems(q *request, in *struct {
 	Lease        *string   `query:"lease" doc:"The handle of a claim. The items are posted only while you hold that lease."`
 	Items        []newItem `json:"items" doc:"Several items instead of one, posted all or none."`
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
+	Identical    bool      `json:"accept_identical" doc:"Leave an item as it is if it exists with the same value, files and options. Any other is a conflict."`
 	Backlog      *struct {
 		ID     string `json:"id" required:"true" doc:"A name for the whole list, such as its hash."`
 		Offset uint64 `json:"offset" doc:"How many items of the list come before these."`
@@ -85,7 +88,7 @@ func postItems(q *request, in *struct {
 	if single {
 		in.Items = []newItem{in.newItem}
 	}
-	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting}
+	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting, AcceptIdentical: in.Identical}
 	if b := in.Backlog; b != nil {
 		op.Backlog = &boardpb.Backlog{Id: b.ID, Offset: b.Offset, Total: b.Total}
 	}
@@ -109,7 +112,7 @@ func postItems(q *request, in *struct {
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
 	plain := in.Priority == nil && in.Delay == 0 && len(in.Needs)+len(in.After)+len(in.Attachments) == 0 && in.For == ""
-	if errors.Is(err, client.ErrNotActive) && single && plain && !in.SkipExisting && in.Backlog == nil {
+	if errors.Is(err, client.ErrNotActive) && single && plain && !in.SkipExisting && !in.Identical && in.Backlog == nil {
 		// Creating its key also posts an item. Feature level 1 knows no other way, nor does level 2 under a lease.
 		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
 		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
@@ -126,13 +129,21 @@ type queuePattern struct {
 
 func getQueue(q *request, in *struct {
 	queuePattern
-	Sums bool `query:"sums" doc:"Also add up what the jobs have counted, in all attempts at the items that are on the board."`
+	Sums    bool    `query:"sums" doc:"Also add up what the jobs have counted, in all attempts at the items that are on the board."`
+	Feeders *uint64 `query:"feeders" doc:"Also count the items that feed the pattern through triggers. A wait sends 0, and then posted_before of the last answer."`
 	reading
 }) (jsonform.Object, error) {
 	opts := q.readOptions(in.reading)
 	count := q.board.Queue
-	if in.Sums {
+	switch {
+	case in.Sums && in.Feeders != nil:
+		return nil, badRequest("feeders", "send a request for each", "one request counts either sums or feeders")
+	case in.Sums:
 		count = q.board.QueueWithSums
+	case in.Feeders != nil:
+		count = func(ctx context.Context, pattern string, opts client.ReadOptions) (*wirepb.QueueAnswer, client.Read, error) {
+			return q.board.QueueWithFeeders(ctx, pattern, *in.Feeders, opts)
+		}
 	}
 	got, read, err := count(q.ctx, in.Pattern, opts)
 	if err == nil && q.knowsNoCancel() {
@@ -152,7 +163,7 @@ func listResults(q *request, in *struct {
 	queuePattern
 	itemPage
 	Unfinished bool    `query:"unfinished" doc:"Also list the items that are not done, in the member unfinished."`
-	WaitMs     *millis `query:"wait_ms" doc:"First wait until no item can end by itself and the queue is not open; at most 600,000. The answer then has all_done."`
+	WaitMs     *millis `query:"wait_ms" doc:"First wait until no item, nor one that feeds it through a trigger, can end by itself and the queue is not open; at most 600,000. The answer then has all_done."`
 }) (jsonform.Object, error) {
 	ended, err := q.awaitResults(in.Pattern, in.WaitMs)
 	if err != nil {

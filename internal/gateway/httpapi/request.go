@@ -28,6 +28,7 @@ const (
 	headerForgetLane     = "Raftboard-Forget-Lane"
 	headerIncarnation    = "Raftboard-Incarnation"
 	headerItem           = "Raftboard-Item"
+	headerJob            = "Raftboard-Job"
 	headerMark           = "Raftboard-Mark"
 	headerRef            = "Raftboard-Ref"
 	headerRev            = "Raftboard-Rev"
@@ -98,6 +99,13 @@ func (q *request) prepare() error {
 	if item != "" {
 		q.ctx = client.UnderItem(q.ctx, item)
 		q.r = q.r.WithContext(q.ctx)
+	}
+	job, err := q.singleHeader(headerJob)
+	if err = errors.Join(err, checkText(headerJob, job)); err != nil {
+		return err
+	}
+	if job != "" {
+		q.ctx = client.InJob(q.ctx, job)
 	}
 	if name := q.pathValue("board"); name != "" {
 		incarnation, err := q.singleHeader(headerIncarnation)

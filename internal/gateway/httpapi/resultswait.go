@@ -6,7 +6,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/triggertext"
 )
 
 // awaitResults waits until nothing more can happen to the items of a pattern, and returns the members that say how they have ended.
@@ -19,7 +21,7 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 	defer cancel()
 	queue, err := q.board.WaitForQueue(ctx, pattern)
 	if err != nil && ctx.Err() != nil { // the last count is old, or a short wait had no time for one
-		queue, _, err = q.board.Queue(q.ctx, pattern, client.ReadOptions{})
+		queue, _, err = q.board.QueueWithFeeders(q.ctx, pattern, queue.GetFeeders().GetPostedBefore(), client.ReadOptions{})
 	}
 	unfinished, statuses := jsonform.Unfinished(queue.GetCounts())
 	switch {
@@ -29,12 +31,23 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 		message := fmt.Sprintf("%s still has unfinished items: %s", pattern, statuses)
 		if queue.Open {
 			message = pattern + " is open, so more items may come"
+		} else if unfinished == 0 {
+			message = pattern + " will get more items"
 		}
-		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: queue.Counts, Open: queue.Open,
-			Message: message, Hint: "ask again to wait longer, or leave out wait_ms for the results so far"})
+		hint := "ask again to wait longer, or leave out wait_ms for the results so far"
+		if queue.Owed > 0 {
+			hint = "make room with POST /purge, or raise max_board_bytes; then " + hint
+		}
+		field := ""
+		if queue.Feeders.GetAwaited() > 0 {
+			field = "feeders"
+		}
+		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Field: field, Counts: queue.Counts, Open: queue.Open,
+			Message: attempttext.Join(message, triggertext.Owed(queue), triggertext.Feeders(queue)), Hint: hint})
 	case unfinished+queue.Counts.GetDone() == 0:
-		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "pattern", Message: "no item on the board matches " + pattern,
-			Hint: "check the pattern; without wait_ms, the answer counts the items that were removed"})
+		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "pattern",
+			Message: attempttext.Join("no item on the board matches "+pattern, triggertext.Feeders(queue)),
+			Hint:    "check the pattern; without wait_ms, the answer counts the items that were removed"})
 	}
-	return jsonform.Obj("all_done", unfinished == 0, "counts", jsonform.Counts(queue.Counts)), nil
+	return append(jsonform.Obj("all_done", unfinished == 0, "counts", jsonform.Counts(queue.Counts)), jsonform.StillToPost(queue)...), nil
 }

@@ -129,14 +129,14 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	}
 	total, err := apply.unlessEmpty(ctx, items)
 	if err != nil {
-		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents > 0))
+		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents+total.Withdrawn > 0))
 	}
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
 	}
 	if total.Outdated > 0 && !in.DryRun {
-		o.Add("hint", `the outdated items keep the old result; to redo them, send the same keys with "dependents":true and no status`)
+		o.Add("hint", `the outdated items keep the old result; to redo them, or withdraw those that a trigger posted, send the same keys with "dependents":true and no status`)
 	}
 	o.AddSet("replayed", replayed || q.replay.Happened())
 	return o, nil

@@ -15,7 +15,7 @@ func triggerRoutes() group {
 			handler: handle(removeTrigger), answer: "TriggerChange"},
 	}, shapes: shapes{
 		"Trigger":       "name on event post items max_depth:int author time:time posted:int waiting:int existing?:bool catching_up?:bool removed?:bool",
-		"TriggerChange": "outcome rev:int name items changed:bool replayed?:bool",
+		"TriggerChange": "outcome rev:int name items changed:bool replayed?:bool warning?",
 	}}
 }
 
@@ -30,11 +30,17 @@ func addTrigger(q *request, in *struct {
 	Post     string `json:"post" required:"true" doc:"What the keys of the items begin with, such as claims/verify/."`
 	Event    string `json:"event" enum:"write done parked invalidated question" doc:"The default is write."`
 	Existing bool   `json:"existing" doc:"Also post an item for what is there already."`
-	MaxDepth uint32 `json:"max_depth" doc:"Park an item that more triggers in a row have led to. The default is 8."`
+	MaxDepth uint32 `json:"max_depth" doc:"Park an item that more triggers in a row have led to. The default is 8. Adding a trigger again can change it."`
 }) (jsonform.Object, error) {
 	res, err := q.board.AddTrigger(q.ctx, &boardpb.TriggerAdd{Name: in.Name, On: in.On, Post: in.Post, Event: jsonform.TriggerEvent(in.Event),
 		Existing: in.Existing, MaxDepth: in.MaxDepth})
-	return jsonform.TriggerChanged(in.Name, res), err
+	if err != nil {
+		return nil, err
+	}
+	o := jsonform.TriggerChanged(in.Name, res)
+	warning, _ := q.board.TriggerWarning(q.ctx, in.Name) // the trigger is added, so an error would mislead
+	o.AddSet("warning", warning)
+	return o, nil
 }
 
 func removeTrigger(q *request, in *struct {

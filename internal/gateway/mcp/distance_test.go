@@ -78,7 +78,7 @@ func TestRoundTripsOfEachTool(t *testing.T) {
 		takes(1, hook, args{"hook_event_name": "PostToolBatch"}, silent)
 		takes(1, hook, edit("Edit", "a.go"), silent)
 		items, _ = manyItems("claims/b", 300)
-		takes(11, "bb_post", args{"items": items}, "posted 300")
+		takes(12, "bb_post", args{"items": items}, "posted 300") // one of them asks which item the agent holds
 
 		// News that was read beside a call must still be true after it.
 		lead := c.Dial("lead").Board("")

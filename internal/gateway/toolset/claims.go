@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/format/triggertext"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
@@ -38,6 +39,8 @@ type claimsInput struct {
 	Wait                   seconds
 	Since, Log             string
 	Generation             uint64
+
+	feeders *feederWait // set by showOutcomes
 }
 
 func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
@@ -107,6 +110,9 @@ func describeCounts(queue *wirepb.QueueAnswer) string {
 	}
 	if queue.GetForOthers() > 0 {
 		text += fmt.Sprintf("; %d assigned to others", queue.GetForOthers())
+	}
+	if queue.GetOwed() > 0 {
+		text += "; " + triggertext.Owed(queue) + ", so ask your user to purge finished items or raise max_board_bytes"
 	}
 	if queue.GetOpen() {
 		text += "; the queue is open, so more work is coming"

@@ -12,33 +12,47 @@ import (
 )
 
 // A circle of triggers ends only if each write inherits the depth of the item that its writer works on. The board infers
-// that item from the writer's loop. Two kinds of writes must name it: posts and edits, which run outside the loop, and
-// those of a worker's agent, which may come after bb_finish. An item of depth 0 is never named, because a cluster below
-// feature level 4 would refuse that.
+// that item from the writer's loop. Two kinds of writes must name it: posts and steering, which run outside the loop, and
+// those of a worker's agent, which may come after bb_finish. An item of depth 0 is named only as the job of a call, because a
+// cluster below feature level 4 would refuse more.
 
 // depthSample is how many items of a loop are looked at, as on the board.
 const depthSample = 16
 
 // Depths spares a bridge the reads that find the depth of its work. It suits only an agent whose loop nobody else claims in.
 type Depths struct {
+	claimed  atomic.Bool // the agent has got an item
 	deep     atomic.Bool // triggers have led to an item that the agent got
 	itemRead atomic.Bool // deep is known for Agent.Item
 }
 
 func (d *Depths) note(depth uint32) {
-	if d != nil && depth > 0 {
+	if d == nil {
+		return
+	}
+	if d.claimed.Store(true); depth > 0 {
 		d.deep.Store(true)
 	}
 }
 
 // underItem returns the context for the writes of a tool.
 func (a *Agent) underItem(ctx context.Context, tool string) (_ context.Context, err error) {
+	if a.Item != nil {
+		ctx = client.InJob(ctx, a.Item.Key)
+	}
+	mayBeDeep := a.Depths == nil || a.Depths.deep.Load()
 	var key string
 	switch outsideLoop := tool == "bb_post" || tool == "bb_steer"; {
 	case a.Item != nil && (outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)):
 		key, err = a.ownItemIfDeep(inprocess.Patient(ctx))
-	case outsideLoop && (a.Depths == nil || a.Depths.deep.Load()):
-		key, err = a.heldItemIfDeep(inprocess.Patient(ctx))
+	case outsideLoop && mayBeDeep, tool == "bb_post" && a.Depths.claimed.Load():
+		var items []*boardpb.Lease
+		if items, err = a.heldItems(inprocess.Patient(ctx)); len(items) == 1 {
+			ctx = client.InJob(ctx, items[0].Key)
+		}
+		if len(items) > 0 && mayBeDeep {
+			key, err = a.shallowestIfDeep(inprocess.Patient(ctx), items)
+		}
 	}
 	if key == "" {
 		return ctx, err
@@ -69,17 +83,18 @@ func (a *Agent) ownItemIfDeep(ctx context.Context) (string, error) {
 	return a.Item.Key, nil
 }
 
-// heldItemIfDeep chooses the shallowest of the loop's items, as the board does.
-func (a *Agent) heldItemIfDeep(ctx context.Context) (string, error) {
+// heldItems lists the items that the agent's loop holds.
+func (a *Agent) heldItems(ctx context.Context) ([]*boardpb.Lease, error) {
 	loop := a.loopID(ctx)
 	if loop == "" {
-		return "", nil
+		return nil, nil
 	}
 	status, _, err := a.board().LoopStatus(ctx, loop, client.ReadOptions{})
-	items := slices.DeleteFunc(slices.Clone(status.GetLeases()), func(l *boardpb.Lease) bool { return !l.Posted })
-	if len(items) == 0 {
-		return "", unlessUnreadable(err)
-	}
+	return slices.DeleteFunc(slices.Clone(status.GetLeases()), func(l *boardpb.Lease) bool { return !l.Posted }), unlessUnreadable(err)
+}
+
+// shallowestIfDeep chooses among the loop's items as the board does.
+func (a *Agent) shallowestIfDeep(ctx context.Context, items []*boardpb.Lease) (string, error) {
 	depths := make([]uint32, min(len(items), depthSample))
 	if err := concurrent.Each(len(depths), a.atOnce(), func(i int) (err error) {
 		depths[i], err = a.depthOf(ctx, items[i])
@@ -98,7 +113,7 @@ func (a *Agent) depthOf(ctx context.Context, item *boardpb.Lease) (uint32, error
 	if len(input.GetEntries()) == 0 {
 		return 0, unlessUnreadable(err)
 	}
-	return input.Entries[0].Depth, nil
+	return max(input.Entries[0].Depth, item.Lineage.GetDepth()), nil
 }
 
 // unlessUnreadable lets a write go on if its loop or item is gone or hidden, because no retry would find the depth.

@@ -113,7 +113,7 @@ func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observa
 		return nil, err
 	}
 	look := func(ctx context.Context) (over bool, err error) {
-		running, err := a.stillRunning(ctx, r.b, in.awaited(), false)
+		running, err := a.stillRunning(ctx, r.b, in, in.awaited())
 		if err != nil {
 			return false, err
 		}
@@ -169,7 +169,7 @@ func (e endings) describe(summary string, in claimsInput) *client.Observation {
 
 func (r endingsReader) summary(ctx context.Context) (string, error) {
 	if len(r.in.Keys) == 0 {
-		return patternSummary(ctx, r.b, r.in.Pattern)
+		return patternSummary(ctx, r.b, r.in)
 	}
 	summary, _, err := keyOutcomes(ctx, r.b, r.in)
 	return summary, err

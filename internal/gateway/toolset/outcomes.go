@@ -13,6 +13,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/format/triggertext"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
@@ -39,15 +40,20 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 		return nil, badInput("keys takes no wildcards; give one pattern instead")
 	}
 	slices.Sort(in.Keys)
-	in.Keys, in.Pattern = slices.Compact(in.Keys), cmp.Or(in.Pattern, "**")
+	in.Keys, in.Pattern, in.feeders = slices.Compact(in.Keys), cmp.Or(in.Pattern, "**"), &feederWait{}
 	if in.Since != "" {
 		return showEndings(ctx, a, in)
 	}
 	b, awaited := a.board(), in.awaited()
 	if err := awaitItems(ctx, b, in, func(ctx context.Context) (over bool, err error) {
-		awaited, err = a.stillRunning(ctx, b, awaited, in.Status == "held")
+		awaited, err = a.stillRunning(ctx, b, in, awaited)
 		return len(awaited) == 0, err
 	}); err != nil {
+		return nil, err
+	}
+	// The count comes first, so that an answer which says that all have ended lacks no item.
+	running, err := a.stillRunning(ctx, b, in, in.awaited())
+	if err != nil {
 		return nil, err
 	}
 	read := patternOutcomes
@@ -55,10 +61,6 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 		read = keyOutcomes
 	}
 	summary, items, err := read(ctx, b, in)
-	if err != nil {
-		return nil, err
-	}
-	running, err := a.stillRunning(ctx, b, in.awaited(), in.Status == "held")
 	if err != nil {
 		return nil, err
 	}
@@ -140,6 +142,7 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 		_ = concurrent.Sleep(ctx, recountEvery)
 		select {
 		case <-changed:
+		case <-in.feeders.recount():
 		case err := <-failed:
 			return err
 		}
@@ -148,15 +151,16 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 
 // stillRunning returns the keys or patterns from the first one on that has an item which can still end by itself.
 // It disregards that a queue is open, because the agent that waits is usually the one that would post more.
-// With orHeld it returns none as soon as an item is held.
-func (a *Agent) stillRunning(ctx context.Context, b *client.Board, awaited []string, orHeld bool) (running []string, _ error) {
+// With the status held it returns none as soon as an item is held.
+func (a *Agent) stillRunning(ctx context.Context, b *client.Board, in claimsInput, awaited []string) (running []string, _ error) {
+	orHeld := in.Status == "held"
 	queues, failures := make([]*wirepb.QueueAnswer, len(awaited)), make([]error, len(awaited))
 	for i, read := 0, 0; i < len(awaited); i++ {
 		if i == read { // the first is read alone, because during a wait it is usually still running
 			read = min(i*a.atOnce()+1, i+a.atOnce(), len(awaited))
 			var reads sync.WaitGroup
 			for n := i; n < read; n++ {
-				reads.Go(func() { queues[n], _, failures[n] = b.Queue(inprocess.Patient(ctx), awaited[n], client.ReadOptions{}) })
+				reads.Go(func() { queues[n], failures[n] = in.feeders.count(inprocess.Patient(ctx), a, b, awaited[n]) })
 			}
 			reads.Wait()
 		}
@@ -174,11 +178,14 @@ func (a *Agent) stillRunning(ctx context.Context, b *client.Board, awaited []str
 	return running, nil
 }
 
-func patternSummary(ctx context.Context, b *client.Board, pattern string) (string, error) {
-	queue, _, err := b.QueueWithSums(ctx, pattern, client.ReadOptions{})
+func patternSummary(ctx context.Context, b *client.Board, in claimsInput) (string, error) {
+	queue, _, err := b.QueueWithSums(ctx, in.Pattern, client.ReadOptions{})
 	summary := describeCounts(queue)
 	if queue.GetStuck() > 0 {
 		summary += fmt.Sprintf("; %d of the blocked ones cannot run until you call bb_steer", queue.Stuck)
+	}
+	if feeders := triggertext.Feeders(in.feeders.last); feeders != "" {
+		summary += "; " + feeders
 	}
 	if sums := describeSums(queue); len(sums) > 0 {
 		summary += "\n" + modeltext.Fence(sums.String())
@@ -188,7 +195,7 @@ func patternSummary(ctx context.Context, b *client.Board, pattern string) (strin
 
 // patternOutcomes reads one more item than an answer lists, if there is one.
 func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
-	if summary, err = patternSummary(ctx, b, in.Pattern); err != nil {
+	if summary, err = patternSummary(ctx, b, in); err != nil {
 		return "", nil, err
 	}
 	q := &wirepb.ResultsQuery{Pattern: in.Pattern, After: in.After, Unfinished: true, Limit: pageRows + 1}
@@ -203,7 +210,7 @@ func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summ
 			break
 		}
 	}
-	if len(items) == 0 && in.After == "" && in.Status == "" {
+	if len(items) == 0 && in.After == "" && in.Status == "" && !in.feeders.expectsMore() {
 		summary += "; no item matches, so there is nothing to wait for"
 	}
 	return summary, items, nil
@@ -276,6 +283,9 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	}
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {
 		line += " [" + marktext.Sentence(mark) + "]"
+	}
+	for _, warning := range marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps}) {
+		line += " [" + warning + "]"
 	}
 	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)
 	if line += landingLines(item.Landing, room); text == "" {

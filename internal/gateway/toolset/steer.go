@@ -129,7 +129,7 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 		return nil, err
 	}
 	out := append(lines{did}, a.describeSteering(ctx, in, n)...)
-	if n.Changed+n.Dependents == 0 && n.Forbidden > 0 {
+	if n.Changed+n.Dependents+n.Withdrawn == 0 && n.Forbidden > 0 {
 		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
 	}
 	return ok("%s", out)
@@ -172,13 +172,16 @@ func unless[T any](blank bool, value *T) *T {
 // describeSteering says what a cancel, a retry or an edit did besides, and what it left undone.
 func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.Steered) (out lines) {
 	if keys := n.OutdatedKeys(); n.Outdated > 0 {
-		out.add("The old result stays in %s: %s. To redo those too, call bb_steer again with dependents true and status parked.",
-			counted(n.Outdated, "done or held dependent"), someOf(keys, len(keys), n.Outdated-uint64(len(keys))))
+		out.add("The old result stays in %s: %s. To redo those too, or withdraw those that a trigger posted, call bb_steer again with dependents true and status parked.",
+			counted(n.Outdated, "dependent"), someOf(keys, len(keys), n.Outdated-uint64(len(keys))))
 	}
 	if n.Dependents > 0 && in.Action == "retry" {
 		out.add("It also sent back %s.", counted(n.Dependents, "dependent"))
 	} else if n.Dependents > 0 {
 		out.add("It also cancelled %s.", counted(n.Dependents, "dependent"))
+	}
+	if n.Withdrawn > 0 {
+		out.add("It withdrew %s that triggers had posted for the old result.", counted(n.Withdrawn, "item"))
 	}
 	passed := n.Forbidden + n.Skipped
 	switch {
@@ -199,7 +202,7 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 		out.add("It skipped %s that lost the input or a prerequisite, or would be in a cycle. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
 	}
 	switch reached := n.Changed + passed; {
-	case reached == 0 && n.Dependents > 0: // the selected items were cancelled or sent back already
+	case reached == 0 && n.Dependents+n.Withdrawn > 0: // the selected items were cancelled or sent back already
 	case reached == 0 && in.Action == "retry" && in.Status == "" && isPattern(in.Keys[0]):
 		out.add("No parked item matched. For done or cancelled ones, call bb_steer with that status, or with their keys.")
 	case reached == 0:

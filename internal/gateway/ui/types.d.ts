@@ -49,6 +49,7 @@ type Steered = {
   done?: number;
   outdated?: number;
   outdated_keys?: string[];
+  withdrawn?: number;
 };
 type Retried = { by: string; note?: string; result_ref?: string; worker?: string };
 type Preview = Mark & { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
@@ -84,6 +85,7 @@ type AttemptRow = {
   process?: Process;
   began_wall_ms?: number;
   ran_ms: number;
+  stopped?: boolean;
   ended_by?: string;
   reason?: string;
   quiet_ms?: number;

@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attemptreads"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
@@ -33,7 +34,7 @@ func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *boa
 func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *wirepb.AttemptRow {
 	own, log := a.Log, outputOf(b, actor, a)
 	row := &wirepb.AttemptRow{Key: own.Key, Generation: own.Generation, Attempt: own.Number, Worker: a.Grant.Owner, Process: own.Process,
-		BeganWallMs: own.BeganWallMs, EndedBy: a.Grant.EndedBy, Reason: a.Grant.Reason, Counts: a.Counts, SharesKey: own.SharesKey,
+		BeganWallMs: own.BeganWallMs, EndedBy: a.Grant.EndedBy, Reason: a.Grant.Reason, Stopped: leaseinfo.WasStopped(a.Grant), Counts: a.Counts, SharesKey: own.SharesKey,
 		Progress: oneLine([]byte(cmp.Or(own.Progress, log.GetProgress())), boardpb.MaxProgressBytes), ProgressWallMs: cmp.Or(own.ProgressWallMs, log.GetProgressWallMs()),
 		PrintedBytes: log.GetStdoutBytes() + log.GetStderrBytes(), StdoutIsResult: log.GetStdoutIsResult(), Rejected: own.Rejected || log.GetRejected(),
 		LastLine: lastLine(log.GetOutput()), LogGone: a.LogGone || log == nil && mayReadKey(b, actor, own.SharesKey) == nil}

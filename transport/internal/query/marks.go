@@ -52,12 +52,24 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 			*list = append(*list, m)
 		}
 	})
-	gaps := gapsWithFeeders(b, l)
-	if count == 0 && gaps == nil {
+	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l)}
+	if cause, deleted := deletedCause(b, b.EntryAt(l.GetKey(), l.GetPostedVersion())); deleted {
+		notes.DeletedCause = versionRef(cause.Key, cause.Number)
+	} else if count == 0 && notes.Gaps == nil {
 		return nil
 	}
 	named := min(count, inputMarksNamed)
-	return &boardpb.InputNotes{Marks: append(wrong, unknown...)[:named], MoreMarks: uint64(count - named), Gaps: gaps}
+	notes.Marks, notes.MoreMarks = append(wrong, unknown...)[:named], uint64(count-named)
+	return notes
+}
+
+// deletedCause tells whether e, which may be nil, is a trigger's copy of a version that has been deleted.
+func deletedCause(b *state.Board, e *boardpb.Entry) (cause state.Ref, deleted bool) {
+	if !e.GetTriggered() {
+		return cause, false
+	}
+	cause, _ = state.ParseRef(e.Cites[0])
+	return cause, cause.Kind == state.RefKey && state.CauseWasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
 }
 
 // gapsWithFeeders adds the unfinished feeders of a step to its stored gaps. The item may be nil.
@@ -127,7 +139,7 @@ func AddMarks(b *state.Board, r *boardpb.Result) {
 	unknown := &boardpb.Mark{Ref: ref, More: true}
 	switch isGrant := r.Outcome == boardpb.Outcome_OUTCOME_OK; {
 	case isGrant && b == nil:
-		r.InputNotes = &boardpb.InputNotes{Marks: []*boardpb.Mark{unknown}, Gaps: r.InputNotes.GetGaps()}
+		r.InputNotes = &boardpb.InputNotes{Marks: []*boardpb.Mark{unknown}, Gaps: r.InputNotes.GetGaps(), DeletedCause: r.InputNotes.GetDeletedCause()}
 	case isGrant:
 		r.InputNotes = InputNotes(b, b.Lease(r.Key))
 	case b == nil:

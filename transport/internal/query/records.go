@@ -105,21 +105,8 @@ func (s *records) isCurrent(ref state.Ref) bool {
 
 // copiesDeleted tells the input of a triggered item whose cause has been deleted.
 func (s *records) copiesDeleted(e *boardpb.Entry) bool {
-	if !e.Triggered {
-		return false
-	}
-	cause, _ := state.ParseRef(e.Cites[0])
-	if cause.Kind != state.RefKey || !s.b.Scope().Reaches(cause.Key) {
-		return false
-	}
-	k, space := s.b.Key(cause.Key), s.b.Schema().Find(cause.Key)
-	switch {
-	case space == nil || space.Mode == boardpb.Mode_MODE_APPEND:
-		return !s.isCurrent(cause)
-	case k == nil: // a purge takes items and results away, but does not withdraw what they say
-		return space.Mode != boardpb.Mode_MODE_LEASED && space.Mode != boardpb.Mode_MODE_OWNED
-	}
-	return k.Find(cause.Number) < k.History().Len()-k.SinceDelete().Len()
+	cause, deleted := deletedCause(s.b, e)
+	return deleted && s.b.Scope().Reaches(cause.Key)
 }
 
 // copiesReplaced tells the input of a triggered item whose key has another value by now.

@@ -11,7 +11,7 @@ from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
 from ._causes import RetryAfter, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
-from ._holding import ChainedClaim, Claim, Hold, writes_under
+from ._holding import ChainedClaim, Claim, Hold, warn_of_inputs, writes_under
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
 from ._records import Object
@@ -145,6 +145,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         holds = [lease._held for lease in leases]
         holds[0].journal.carry([hold.journal for hold in holds[1:]])
         try:
+            warn_of_inputs(holds)
             with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds):
                 outcomes = await self.function(leases)
             for hold, outcome in zip(holds, outcomes, strict=True):

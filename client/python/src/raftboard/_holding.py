@@ -283,9 +283,16 @@ def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
 def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    if not hold or not hold.depth:
+    if not hold:
         return nullcontext()
-    return writes_for(hold.name, hold.session.config.board, hold.session.incarnation)
+    session = hold.session
+    return writes_for(hold.name, session.config.board, session.incarnation, deep=hold.depth > 0, alone=len(holds) == 1)
+
+
+def warn_of_inputs(holds: Sequence[Hold]) -> None:
+    for hold in holds:
+        for warning in hold.grant.get("input_warnings", ()):
+            log.warning("%s: %s", hold.name, warning)
 
 
 async def _send_past_limits(session: Session, txn: Request, released: Sequence[Hold]) -> Object:

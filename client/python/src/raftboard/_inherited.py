@@ -30,6 +30,8 @@ async def inherited_grant(client: Client, handle: str) -> Object:
     }
     if (slot := setting(None, "SLOT")).isdecimal():
         grant["slot"] = int(slot)
+    if grant["input_warnings"] and record.get("posted"):
+        grant["input_gaps"] = (await client._send(get(f"keys/{key}"))).get("input_gaps")
     if "retried" in record:
         grant["retried"] = record["retried"]
     return grant | await _input(client, key) if record.get("posted") else grant

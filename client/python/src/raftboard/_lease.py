@@ -17,7 +17,7 @@ from ._holding import Hold, failure_reason, release_later, retry_delay
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
-from ._records import Attempt, Need, Object, PathLock, Result, Retried, encode, given, millis
+from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, encode, gaps_in, given, millis
 from ._session import Request, post
 from ._transfer import Progress
 
@@ -120,6 +120,11 @@ class ItemGrant(Grant):
     def input_warnings(self) -> list[str]:
         """A sentence for each problem with what the work starts from, such as an invalidated input or prerequisite."""
         return list(self._claimed.get("input_warnings", ()))
+
+    @property
+    def input_gaps(self) -> InputGaps | None:
+        """Set if a part of the input is missing or outdated. `input_warnings` says the same in words."""
+        return gaps_in(self._claimed)
 
     @property
     def retried(self) -> Retried | None:

@@ -17,6 +17,8 @@ class _Origin:
     key: str
     board: str
     incarnation: str
+    deep: bool  # Triggers have led to it.
+    alone: bool  # It is not part of a batch.
 
     def is_on(self, board: str, incarnation: str) -> bool:
         """The incarnation tells apart the boards of two clusters that have the same name."""
@@ -27,8 +29,8 @@ _origins: ContextVar[tuple[_Origin, ...]] = ContextVar("raftboard_origins", defa
 
 
 @contextmanager
-def writes_for(key: str, board: str, incarnation: str) -> Iterator[None]:
-    origin = _Origin(key, board, incarnation)
+def writes_for(key: str, board: str, incarnation: str, *, deep: bool, alone: bool) -> Iterator[None]:
+    origin = _Origin(key, board, incarnation, deep, alone)
     token = _origins.set((origin, *_origins.get()))
     try:
         yield
@@ -61,10 +63,19 @@ def inherited_depth() -> int:
     return int(depth) if depth.isdecimal() else 0
 
 
+def _origins_on(board: str, incarnation: str) -> Iterator[_Origin]:
+    origins, own = _origins.get(), setting(None, "KEY")
+    if key := own or setting(None, "BATCH_ITEM"):
+        place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")
+        origins += (_Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
+    return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
+
+
 def item_behind(board: str, incarnation: str) -> str:
     """Return the key of the item that the caller works on, or "" unless triggers have led to one."""
-    origins = _origins.get()
-    if inherited_depth():
-        key = setting(None, "KEY") or setting(None, "BATCH_ITEM")
-        origins += (_Origin(key, setting(None, "BOARD") or "default", setting(None, "INCARNATION")),)
-    return next((origin.key for origin in origins if origin.key and origin.is_on(board, incarnation)), "")
+    return next((origin.key for origin in _origins_on(board, incarnation) if origin.deep), "")
+
+
+def job_behind(board: str, incarnation: str) -> str:
+    """Return the key of the one item that the caller works on, whatever its depth, or ""."""
+    return next((origin.key for origin in _origins_on(board, incarnation) if origin.alone), "")

@@ -40,16 +40,19 @@ class QueueCalls(Client):
         progress: Progress | None = None,
         lease: str | None = None,
         idempotency_key: str | None = None,
+        accept_identical: bool = False,
     ) -> Result:
         """Post one item. The result is false if the key exists. `Item` explains the options.
 
         With a handle in `lease`, the item is posted only while you hold that lease. `upload` explains `progress`.
+        With `accept_identical`, the result is also true if the item exists with the same value, files and options.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        body = encode(item_json(item))
+        members = item_json(item) | ({"accept_identical": True} if accept_identical else {})
+        body = encode(members)
         if attach and (files := await self._attach(attach, progress)):
-            body = encode(item_json(item) | {"attachments": files})
-        with needs_new_node():
+            body = encode(members | {"attachments": files})
+        with needs_new_node("0.5.0", "feature level 5") if accept_identical else needs_new_node():
             return await self._write(Request("POST", "items", body, {"lease": lease}, key=idempotency_key or None))
 
     async def post_all(

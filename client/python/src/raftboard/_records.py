@@ -217,6 +217,21 @@ class Landing(Record):
 
 
 @dataclass(frozen=True, kw_only=True)
+class InputGaps(Record):
+    """What the input of an attempt lacks, in numbers of items."""
+
+    gone: int = 0  # They were done, and had been removed when the attempt began.
+    perhaps_gone: int = 0  # Up to so many more may have been removed before the job could read them.
+    parked: int = 0
+    feeders: int = 0  # They are unfinished, and triggers will add to the input when they are done.
+    outdated_by: str = ""  # The source whose result was sent back, or was made from one that was.
+
+
+def gaps_in(members: Object) -> InputGaps | None:
+    return InputGaps.parse(members["input_gaps"]) if members.get("input_gaps") else None
+
+
+@dataclass(frozen=True, kw_only=True)
 class ItemResult(Record):
     """An item with its result. Only one whose `status` is "done" has a result.
 
@@ -248,6 +263,11 @@ class ItemResult(Record):
     def result_mark(self) -> Mark | None:
         """The same for the result."""
         return Mark.parse(self.json["result_mark"]) if "result_mark" in self.json else None
+
+    @property
+    def input_gaps(self) -> InputGaps | None:
+        """Set if the item ran on a part of its input, or on a result that was sent back."""
+        return gaps_in(self.json)
 
     @property
     def input_attachments(self) -> list[Attachment]:

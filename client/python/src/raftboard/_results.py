@@ -11,9 +11,10 @@ from typing import Literal
 from ._client import Client
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
+from ._feeders import TriggerWait
 from ._nested import warn_of_nested
 from ._records import ItemResult, Object, Record
-from ._rules import Queue, count_again_in
+from ._rules import count_again_in
 from ._session import get
 
 SPOOL_BYTES = 16 << 20
@@ -60,6 +61,7 @@ class ResultCalls(Client):
         all rows are first read into a temporary file. A warning is logged if items were removed.
 
         With `wait`, it first waits until no item can end by itself any more and the queue is not open.
+        That includes the items that feed the pattern through triggers, if they exist now and can run.
         It raises an Error with the code "timeout" if that takes more than so many seconds.
         """
         if order not in ("key", "posted"):
@@ -77,23 +79,27 @@ class ResultCalls(Client):
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
 
     async def _await_end(self, pattern: str, wait: float) -> None:
-        deadline = now() + wait
+        deadline, triggers = now() + wait, TriggerWait(pattern)
         while True:
             began = now()
             try:
-                queue = Queue.parse(await self._send(get("queue", pattern=pattern)))
+                queue = await triggers.count(self._send)
             except (Unavailable, RateLimited) as error:
                 if now() >= deadline:
                     raise
                 log.warning("the wait for the results of %s goes on after an error: %s", pattern, error)
             else:
-                if not (queue.left or queue.open):
+                if not (queue.left or queue.open or queue.feeders.get("awaited")):
                     break
+                triggers.explain(queue)
                 if now() >= deadline:
                     message = f"after {wait:g} s, {pattern} has {queue.left} unfinished items"
+                    if "note" in queue.feeders:
+                        message += ", and " + queue.feeders["note"]
                     hint = "the queue is open, so wait longer or call finish_queue" if queue.open else "wait longer"
                     raise Error.make("timeout", message, hint, **queue.json)
             await self._run(asyncio.sleep(min(count_again_in(now() - began), deadline - now())))
+        triggers.note_feeders(queue)
         if not any(queue.counts.values()):
             log.warning("no item matches %s, so there is nothing to wait for", pattern)
         without = queue.counts["parked"], queue.counts["cancelled"], queue.stuck
@@ -108,6 +114,8 @@ class ResultCalls(Client):
                 log.warning("the results of %s lack items that purge or keep_done has removed: %s", pattern, removed)
                 warned = True
             for row in heapq.merge(page["results"], page.get("unfinished", ()), key=lambda row: row["key"]):
+                for warning in row.get("input_warnings", ()):
+                    log.warning("%s: %s", row["key"], warning)
                 yield row
             if "next" not in page:
                 break

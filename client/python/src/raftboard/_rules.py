@@ -70,6 +70,8 @@ class Queue(Record):
     stuck: int
     open: bool = False
     for_others: int = 0
+    owed: int = 0  # Blocked items that triggers have yet to post.
+    feeders: Object = field(default_factory=dict, hash=False)
 
     @classmethod
     def parse(cls, members: Object) -> Self:

@@ -20,7 +20,7 @@ from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_
 from ._grants import announced_leases, restore_values
 from ._http import ClientRefused, Node
 from ._lanes import Lane
-from ._origin import item_behind
+from ._origin import item_behind, job_behind
 from ._pin import check_cluster
 from ._progress import Try
 from ._proxy import has_no_route
@@ -273,6 +273,7 @@ class Call:
         self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
         writes = self.on_board and request.method != "GET" and not request.renews
         item = item_behind(session.config.board, session.incarnation) if writes else ""
+        job = job_behind(session.config.board, session.incarnation) if request.path in ("items", "queue") else ""
         self.headers = {
             "Content-Type": "application/json" if request.piece is None else "application/octet-stream",
             "Idempotency-Key": check_header("idempotency_key", key),
@@ -280,6 +281,7 @@ class Call:
             "Raftboard-Attachments": "true",
             "Raftboard-Incarnation": session.incarnation if self.on_board else "",
             "Raftboard-Item": check_header("RAFTBOARD_KEY", item),
+            "Raftboard-Job": check_header("RAFTBOARD_KEY", job),
             "Raftboard-Lean-Grants": "true" if request.kind == "claim" else "",
         }
         if request.piece and request.method == "GET":

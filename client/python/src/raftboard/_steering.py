@@ -33,8 +33,9 @@ class Steered(Record):
     forbidden: int = 0
     skipped: int = 0
     done: int = 0  # Changed items that an edit found done. They keep their results until you retry them.
-    outdated: int = 0  # Done and held items that keep a result which a retry sent back.
+    outdated: int = 0  # Done, held and triggered items that keep a result which a retry sent back.
     outdated_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
+    withdrawn: int = 0  # Items that triggers had posted for such a result, and that the retry cancelled.
     dry_run: bool = False
     left_alone: int = 0  # The sum of those that make it false.
 
@@ -154,8 +155,8 @@ class SteeringCalls(Client):
                 again = 'they keep their results, so run them again with board.retry(status="done")'
                 log.warning("edit found %d of the items of %s done already: %s", steered.done, selected, again)
             if steered.outdated:
-                redo = "to redo them, call retry again with dependents=True and no status"
+                redo = "to redo or withdraw them, call retry again with dependents=True and no status"
                 log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
-            if steered and not (steered.changed or steered.dependents):
+            if steered and not (steered.changed or steered.dependents or steered.withdrawn):
                 log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
         return steered

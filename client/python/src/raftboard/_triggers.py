@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from ._client import Client
+from ._engine import log
 from ._errors import Error, needs_new_node
 from ._records import Object, Record
 from ._session import Request, get
@@ -41,6 +42,7 @@ class TriggerChange(Record):
     items: str
     changed: bool
     rev: int
+    warning: str = ""  # Set, and logged, if the trigger feeds itself.
 
 
 class TriggerCalls(Client):
@@ -58,11 +60,14 @@ class TriggerCalls(Client):
 
         The item's input has `ref`, `key`, `author` and, unless it is too large or hidden from the worker, `value`.
         `existing` also covers what is there already. An item that more than `max_depth` triggers in a row have led
-        to is parked; the default is 8. Adding the same trigger again changes nothing, and another one of that
-        name raises an Error. The caller must be an orchestrator or an operator.
+        to is parked; the default is 8. Adding the same trigger again changes only its `max_depth`, if you give one.
+        Another one of that name raises an Error. The caller must be an orchestrator or an operator.
         """
         body = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
-        return TriggerChange.parse(await self._about_triggers(post_request("triggers", **body)))
+        change = TriggerChange.parse(await self._about_triggers(post_request("triggers", **body)))
+        if change.warning:
+            log.warning("%s", change.warning)
+        return change
 
     async def remove_trigger(self, name: str) -> TriggerChange:
         """End a trigger, or raise NotFound. Its items stay."""

@@ -25,8 +25,9 @@ from ._causes import (
 from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._feeders import TriggerWait
 from ._filecache import FileCache
-from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason, writes_under
+from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, warn_of_inputs, with_reason, writes_under
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
@@ -145,6 +146,7 @@ class BaseWorker(ABC, Generic[C]):
         self._interrupted = self._warned = self._looked_below = False
         self._outage = Outage()
         self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
+        self._triggers = TriggerWait(self.pattern)
         self._offer_limit_at = 0.0
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
@@ -324,7 +326,8 @@ class BaseWorker(ABC, Generic[C]):
     async def _stop_if_empty(self) -> None:
         queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
         if queue.left > queue.for_others or queue.open:
-            return
+            return self._triggers.explain(queue)
+        self._triggers.note_feeders(await self._triggers.count(self._session.send))
         self._stopped = True
         self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
         if queue.counts["parked"] or queue.stuck:
@@ -479,6 +482,7 @@ class Worker(BaseWorker[ChainedClaim]):
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
+            warn_of_inputs([lease._held])
             with writes_under([lease._held]), logging_cause(lease._held), excusing_full_disk([lease._held]):
                 if lease._may_have_files:
                     await lease.download()

@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
+	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/system/concurrent"
@@ -45,6 +46,7 @@ func (a *app) postCommand() *cobra.Command {
 	var order cli.ItemFlags
 	var from fromFlags
 	var keys, attach []string
+	var identical bool
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE",
 		Short: "Add an item to a queue, or one item for each row of a file",
@@ -61,7 +63,9 @@ line or a JSON list. Relative paths start at the current directory, and TEMPLATE
 claims/{COLUMN:slug}. Each item is posted as soon as its files have arrived.
 
 An item with --needs runs only if those items succeed. An item with --after runs however they end,
-and a pattern there also covers items that are posted later.`,
+and a pattern there also covers items that are posted later.
+
+A job that posts should give --accept-identical, so that its next attempt can post the same item again.`,
 		Example: `raftboard post claims/build '{"pr":17}' --priority 2
 raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer
 raftboard post claims/report '{"pr":17}' --after 'claims/*'
@@ -88,6 +92,9 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 				if len(args) > 0 || givenFlag(single) != "" {
 					return exitcode.Usagef(a.postFromUsage(), "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
 				}
+				if identical {
+					return exitcode.Usagef("leave out --accept-identical", "--from already skips the rows that exist with the same value")
+				}
 				return a.postFrom(ctx, from, order, files)
 			}
 			if name := givenFlag(backlog); name != "" {
@@ -102,7 +109,7 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			}
 			item := &boardpb.Item{Key: args[0], Value: raw}
 			applyFlags(order, item)
-			return a.post(ctx, item, files)
+			return a.post(ctx, item, files, identical)
 		}})
 	value.Declare(single)
 	from.declare(backlog)
@@ -113,6 +120,7 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 		After:    "hold the item back until the items with these `keys` or patterns are done, parked or cancelled",
 		Assignee: "let only the worker with this `name` claim the item (default: anybody)"})
 	transfer.AttachFlag(c.Flags(), &attach)
+	c.Flags().BoolVar(&identical, "accept-identical", false, "succeed without a change if the item exists with the same value, files and options")
 	c.Flags().AddFlagSet(single)
 	c.Flags().AddFlagSet(backlog)
 	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, make each key from this `template`; a value without { is the key file of --cert")
@@ -132,7 +140,7 @@ func givenFlag(fs *pflag.FlagSet) (name string) {
 
 // post offers one item. A plain item is sent as a set, which works at every feature level. The board
 // would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
-func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File) error {
+func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, identical bool) error {
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
@@ -143,17 +151,22 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		}
 	}
 	if len(files) > 0 {
-		if item.Attachments, err = a.uploadInput(ctx, item.Key, files); err != nil {
+		if item.Attachments, err = a.uploadInput(ctx, item.Key, files, identical); err != nil {
 			return cli.Refused(err)
 		}
 	}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}}
-	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || isSteered(item) {
-		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
+	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || isSteered(item) || identical {
+		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: identical}}
+	} else {
+		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY") // the client names the job only in an enqueue
 	}
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
 	defer rules()
 	r, err := a.remote.Apply(ctx, cmd)
+	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && cmd.UnderItem != "" {
+		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: cmd.Op}) // a cluster below feature level 4 refuses that name
+	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
 		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
 		again := &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}}
@@ -161,6 +174,10 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		if e, is := errors.AsType[*exitcode.Refused](failed); failed == nil || is && e.Result.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
 			r, err = restored, failed
 		}
+	}
+	if err == nil && r.GetTally().GetExisting() > r.GetTally().GetRestored() {
+		o := append(jsonform.Result(r), jsonform.Obj("existing", 1)...)
+		return a.console.Out.Print(render.View{Text: item.Key + " was posted already in the same way, and keeps its status", Names: []string{item.Key}, Object: render.From(o)})
 	}
 	if err == nil {
 		if r.GetTally().GetRestored() > 0 {
@@ -173,26 +190,30 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
-			return a.postedAlready(item.Key)
+			return a.postedAlready(item.Key, identical)
 		}
 	}
 	return err
 }
 
-// uploadInput sends nothing for an item that exists.
-func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File) ([]*boardpb.Attachment, error) {
+// uploadInput sends nothing for an item that the board would refuse because it exists.
+func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File, identical bool) ([]*boardpb.Attachment, error) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() { // Upload reports a failure
-		return nil, a.postedAlready(key)
+	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !identical { // Upload reports a failure
+		return nil, a.postedAlready(key, false)
 	}
 	return transfer.Write{Key: key, Files: files}.Upload(ctx, a.remote, a.console)
 }
 
-func (a *app) postedAlready(key string) error {
-	return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already", a.console.Hint("{why $key} shows its state", key))
+func (a *app) postedAlready(key string, compared bool) error {
+	if compared {
+		return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already with another value, other files or other options",
+			a.console.Hint("choose another key, or edit the item; {why $key} shows its state", key))
+	}
+	return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already", a.console.Hint("{why $key} shows its state; with --accept-identical, posting the very same item again is no error", key))
 }
 
 func (a *app) notLeased(ns *boardpb.Namespace) error {

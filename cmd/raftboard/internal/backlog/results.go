@@ -17,6 +17,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -65,7 +66,8 @@ of the results gets a column, and text that a spreadsheet would run as a formula
 apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
 
 --wait prints once no item can still finish and the queue is not open. It exits with 0 if all items
-are done, 4 if some are not, 3 if none matches, and 124 if the time runs out first.
+are done, 4 if some are not, 3 if none matches, and 124 if the time runs out first. It also waits for
+the items that triggers owe, and for those that feed PATTERN through triggers, if they exist now and can run.
 
 --download writes the files of each result to DIR/KEY/NAME before it prints the item, and skips those
 that are there already. It overwrites nothing. It goes on past a file that it cannot get, and then exits with 1.`,
@@ -126,7 +128,7 @@ type resultTotals struct {
 func (a *app) results(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
 	// The counts come first. Otherwise an item that is completed behind the page being read would
 	// be neither printed nor counted.
-	queue, read, err := b.Queue(ctx, pattern, a.remote.Reading())
+	queue, read, err := b.QueueWithFeeders(ctx, pattern, 0, a.remote.Reading())
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -169,6 +171,7 @@ func (a *app) printResults(ctx context.Context, b *client.Board, pattern string,
 	summary := append(jsonform.Obj("not_done", notDone), jsonform.Removed(totals.removed)...)
 	summary.AddSet("cancelled", queue.GetCounts().GetCancelled())
 	summary.AddSet("open", queue.GetOpen())
+	summary = append(summary, jsonform.StillToPost(queue)...)
 	if err := a.printSpooled(spool, rows, render.From(summary)); err != nil {
 		return totals, err
 	}
@@ -177,6 +180,7 @@ func (a *app) printResults(ctx context.Context, b *client.Board, pattern string,
 	}
 	a.warnWithheld(totals.withheld)
 	a.warnRemoved(totals.removed)
+	a.console.NoteStillToPost(queue)
 	return totals, nil
 }
 
@@ -241,9 +245,12 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 	return count != ""
 }
 
-// warnOfMark prefers the mark of the result, which usually repeats that of the input.
+// warnOfMark prefers the mark of the result, which usually repeats that of the input. It also says what the input lacked.
 func (a *app) warnOfMark(item *wirepb.ItemResult) {
 	a.console.WarnOfMark(cmp.Or(item.ResultMark, item.InputMark))
+	for _, warning := range marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps}) {
+		a.console.WarnOfLoss("warning: %s: %s", item.Key, warning)
+	}
 }
 
 func (a *app) warnWithheld(items int) {

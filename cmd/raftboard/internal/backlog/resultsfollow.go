@@ -63,6 +63,9 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 				"--until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)
 		}
 	}}
+	var last *wirepb.QueueAnswer
+	explain := a.triggerExplainer()
+	opts.Counted = func(queue *wirepb.QueueAnswer) { last = queue; explain(queue) }
 	printed, missed, withheld := 0, 0, 0
 	for item, failure := range b.FollowResults(ctx, pattern, opts) {
 		if err = failure; err == nil {
@@ -88,7 +91,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	}
 	a.warnWithheld(withheld)
 	if err == nil && f.untilEmpty {
-		err = a.warnNotDone(ctx, b, pattern, printed)
+		err = a.warnNotDone(ctx, b, pattern, printed, last)
 	}
 	const hint = "raise keep_done or read the output faster, and post a file of the missing rows with --afresh, since post may skip rows that it has posted before"
 	loss := fmt.Sprintf("%d of %s were removed before they could be read, and are marked as gone", missed, cli.CountOf(printed, "result"))
@@ -104,8 +107,9 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	return cli.Refused(err)
 }
 
-func (a *app) warnNotDone(ctx context.Context, b *client.Board, pattern string, done int) error {
-	queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
+func (a *app) warnNotDone(ctx context.Context, b *client.Board, pattern string, done int, last *wirepb.QueueAnswer) error {
+	queue, _, err := b.QueueWithFeeders(ctx, pattern, last.GetFeeders().GetPostedBefore(), a.remote.Reading())
+	a.console.NoteStillToPost(queue)
 	if notDone, statuses := jsonform.Unfinished(queue.GetCounts()); notDone > 0 {
 		a.console.Warn("%d done, %d not done (%s)", done, notDone, statuses)
 	}

@@ -13,13 +13,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
 // awaitResults prints the results once nothing more can happen, and fails unless all items are done.
 func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
 	// The first read is no part of the wait, so a wrong address fails at once, and even the shortest wait sees a finished queue.
-	queue, _, err := b.Queue(ctx, pattern, client.ReadOptions{})
+	queue, _, err := b.QueueWithFeeders(ctx, pattern, 0, client.ReadOptions{})
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -29,8 +30,9 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		}
 		waiting, cancel := context.WithTimeout(ctx, f.wait)
 		defer cancel()
-		last, err := b.WaitForQueue(waiting, pattern)
+		last, err := b.WaitForQueueFunc(waiting, pattern, a.triggerExplainer())
 		if queue = cmp.Or(last, queue); err != nil && waiting.Err() != nil && ctx.Err() == nil {
+			a.console.NoteStillToPost(queue)
 			return &exitcode.Error{Status: exitcode.Timeout,
 				Msg:  fmt.Sprintf("%s has not ended within %v; at the last count: %s", pattern, f.wait, queueText(queue)),
 				Hint: a.console.Hint("run the command again to wait longer; see what is running: {claims $pattern}", pattern)}
@@ -50,6 +52,21 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 			Hint: a.console.Hint("see what is there: {queue-list}; to wait for some that are not posted yet, first run {queue-open $pattern}", pattern)}
 	}
 	return nil
+}
+
+// triggerExplainer returns a function that says once for each reason why triggers keep a wait from ending.
+func (a *app) triggerExplainer() func(*wirepb.QueueAnswer) {
+	var saidOwed, saidFeeders bool
+	return func(queue *wirepb.QueueAnswer) {
+		if queue.GetOwed() > 0 && !saidOwed {
+			saidOwed = true
+			a.console.Warn("waiting: %s", a.console.OwedText(queue))
+		}
+		if queue.GetFeeders().GetAwaited() > 0 && !saidFeeders {
+			saidFeeders = true
+			a.console.Warn("waiting: %s", triggertext.Feeders(queue))
+		}
+	}
 }
 
 // queueText counts the items of a queue, and names the rules that keep it from ending.

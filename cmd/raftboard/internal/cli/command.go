@@ -33,8 +33,11 @@ func Leaf(v Verb) *cobra.Command {
 	}
 }
 
-// underInheritedItem makes the writes of a worker's command belong to its item, if triggers have led to that.
+// underInheritedItem makes the calls of a worker's command belong to its item.
 func underInheritedItem(ctx context.Context) context.Context {
+	if key := Getenv("RAFTBOARD_KEY"); key != "" {
+		ctx = client.InJob(ctx, key)
+	}
 	if depth := Getenv("RAFTBOARD_DEPTH"); depth != "" && depth != "0" {
 		return client.UnderItem(ctx, cmp.Or(Getenv("RAFTBOARD_KEY"), Getenv("RAFTBOARD_BATCH_ITEM")))
 	}

@@ -10,6 +10,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -75,4 +76,19 @@ func (con *Console) OpenText(queue *wirepb.QueueAnswer) string {
 		}
 	}
 	return con.Hint("waiting: the queue is open, so more items are coming; to end that: {queue-finish $pattern}", cmp.Or(pattern, "PATTERN"))
+}
+
+// OwedText says what to do about the items that triggers have yet to post.
+func (con *Console) OwedText(queue *wirepb.QueueAnswer) string {
+	return triggertext.Owed(queue) + con.Hint("; to make room: {purge-done PATTERN}, or {board-settings max_board_bytes=SIZE}")
+}
+
+// NoteStillToPost says what triggers will add to a queue after the command has ended.
+func (con *Console) NoteStillToPost(queue *wirepb.QueueAnswer) {
+	if queue.GetOwed() > 0 {
+		con.Warn("note: %s", con.OwedText(queue))
+	}
+	if feeders := triggertext.Feeders(queue); feeders != "" {
+		con.Warn("note: %s", feeders)
+	}
 }

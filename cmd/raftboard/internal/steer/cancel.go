@@ -18,7 +18,7 @@ func (a *app) cancelCommand() *cobra.Command {
 need a cancelled one are stuck until you retry it, or cancel them too with --dependents.
 "raftboard retry PATTERN --status cancelled" brings cancelled items back.
 
-` + whoMay,
+` + whoMay + "\nYou may also cancel the items that the jobs of your items have posted.",
 		Example: `raftboard post claims/old-1 1 && raftboard post claims/old-2 2
 raftboard cancel 'claims/old-*' --dry-run
 raftboard cancel 'claims/old-*' --reason "wrong model" --dependents`},

@@ -19,7 +19,8 @@ func (a *app) retryCommand() *cobra.Command {
 and the earlier result of an item that was done. --status delayed ends the items' delays.
 
 Done and running items that used a result which is sent back keep it, and retry names them.
---dependents redoes them, and what used theirs in turn. To do that later, leave out --status done.
+--dependents redoes them, and what used theirs in turn. It withdraws the items that triggers posted for
+that result, which are otherwise only marked as outdated. To do that later, leave out --status done.
 
 ` + whoMay,
 		Example: `raftboard post claims/fetch 1
@@ -53,12 +54,13 @@ func (a *app) noteOutdated(_ context.Context, _ *client.Board, s selection, tota
 	if total.Outdated == 0 {
 		return
 	}
-	a.console.Warn("note: the old result %s in %s: %s", s.tense("stays", "would stay"), cli.CountOf(total.Outdated, "done or running dependent"),
+	a.console.Warn("note: the old result %s in %s: %s", s.tense("stays", "would stay"), cli.CountOf(total.Outdated, "dependent"),
 		board.SomeOf(total.OutdatedKeys(), total.Outdated))
 	if s.DryRun {
-		a.console.Warn("hint: --dependents redoes those too")
+		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
 	} else {
 		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
+		a.console.Warn("hint: that withdraws the ones that a trigger posted, and the new result gets new ones")
 	}
 }
 

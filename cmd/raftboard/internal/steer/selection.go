@@ -120,7 +120,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	total, err := act.apply(ctx, b, items)
 	a.console.ShowProgress("")
 	if err != nil {
-		if total.Changed+total.Dependents > 0 && !s.DryRun {
+		if total.Changed+total.Dependents+total.Withdrawn > 0 && !s.DryRun {
 			a.console.WarnOfLoss("%s before it stopped; the board usually finishes by itself, and if not, run the command again to %s the rest", act.summary(s, total), act.verb)
 			if act.verb == "retry" && slices.Contains(s.Statuses, done) {
 				a.console.WarnOfLoss("a second run also retries the items that workers have completed again by then")
@@ -179,6 +179,9 @@ func (act action) summary(s selection, total client.Steered) string {
 	}
 	if total.Dependents > 0 {
 		what += " and " + cli.CountOf(total.Dependents, "dependent")
+	}
+	if total.Withdrawn > 0 {
+		what += s.tense(", and withdrew ", ", and withdraw ") + cli.CountOf(total.Withdrawn, "triggered item")
 	}
 	return s.tense(act.past, "would "+act.verb) + " " + what
 }

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -30,10 +31,12 @@ raftboard work 'claims/verify/*' --until-empty -- cat`},
 
 func (a *app) addTriggerCommand() *cobra.Command {
 	op, event := &boardpb.TriggerAdd{}, ""
-	c := cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger",
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger",
 		Long: `Each item's input is a JSON object with the ref, key, author and value of its cause, and its result
 cites that ref. For the event question, PATTERN matches the name of the agent that asks a person, and
-you can leave it out. Adding the same trigger again changes nothing.`,
+you can leave it out. Adding the same trigger again changes only its --max-depth, if you give one.
+The command warns if the items would fire their own trigger, directly or through others.`,
 		Example: addExample + ` --existing
 raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify/`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -45,6 +48,12 @@ raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify
 		},
 		Run: func(ctx context.Context, args []string) error {
 			op.Name, op.On, op.Event = args[0], cli.AsPattern(op.On), jsonform.TriggerEvent(event)
+			if op.MaxDepth == 0 {
+				return exitcode.Usagef(fmt.Sprintf("give 1 to %d", boardpb.MaxTriggerDepth), "--max-depth 0 would park every item")
+			}
+			if !c.Flags().Changed("max-depth") && op.MaxDepth == boardpb.DefaultTriggerDepth {
+				op.MaxDepth = 0 // a trigger that exists keeps its own
+			}
 			return a.addTrigger(ctx, op)
 		}})
 	c.Flags().StringVar(&op.On, "on", "", "react to the keys of this `pattern`")
@@ -65,39 +74,40 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 		return exitcode.Usagef("give write, done, parked, invalidated or question", "--event names no event")
 	case op.On == "" || op.Post == "":
 		return exitcode.Usagef(a.console.Hint("{trigger-add $name}", op.Name), "a trigger needs --on and --post")
-	case op.MaxDepth == 0:
-		return exitcode.Usagef(fmt.Sprintf("give 1 to %d", boardpb.MaxTriggerDepth), "--max-depth 0 would park every item")
 	}
 	r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 	if err != nil {
 		return err
 	}
-	text := "added the trigger " + op.Name
-	if r.GetTally().GetChanged() == 0 {
-		text = "the trigger " + op.Name + " exists already"
-	}
-	if err := a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey()); err != nil || !op.Existing {
-		return err
-	}
-	return a.warnOfCatchingUp(ctx, op.Name)
-}
-
-func (a *app) warnOfCatchingUp(ctx context.Context, name string) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
 	}
 	got, _, _ := b.Triggers(ctx, client.ReadOptions{}) // the trigger is added, so an error would mislead
+	var now *boardpb.Trigger
 	for _, row := range got.GetTriggers() {
-		if t := row.GetTrigger(); t.GetName() == name && t.GetCatchingUp() {
-			a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
+		if row.GetTrigger().GetName() == op.Name && !row.GetRemoved() {
+			now = row.GetTrigger()
 		}
 	}
-	return nil
+	text := "added the trigger " + op.Name
+	if r.GetTally().GetChanged() == 0 {
+		text = "the trigger " + op.Name + " exists already"
+	} else if op.MaxDepth > 0 && now != nil && now.Rev < r.GetRev() {
+		text = fmt.Sprintf("the trigger %s now has the maximum depth %d", op.Name, op.MaxDepth)
+	}
+	if op.Existing && now.GetCatchingUp() {
+		defer a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
+	}
+	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Circle(got.GetTriggers(), op.Name))
 }
 
-func (a *app) printTriggerChange(name string, r *boardpb.Result, text string) error {
-	return a.console.Out.Print(render.View{Text: text, Names: []string{name}, Object: render.From(jsonform.TriggerChanged(name, r))})
+func (a *app) printTriggerChange(name string, r *boardpb.Result, text, warning string) error {
+	o := jsonform.TriggerChanged(name, r)
+	if o.AddSet("warning", warning); warning != "" {
+		defer a.console.Warn("warning: %s", warning)
+	}
+	return a.console.Out.Print(render.View{Text: text, Names: []string{name}, Object: render.From(o)})
 }
 
 func (a *app) removeTriggerCommand() *cobra.Command {
@@ -109,7 +119,7 @@ func (a *app) removeTriggerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printTriggerChange(args[0], r, "removed the trigger "+args[0]+"; its items stay in "+r.GetKey())
+			return a.printTriggerChange(args[0], r, "removed the trigger "+args[0]+"; its items stay in "+r.GetKey(), "")
 		}})
 	c.SuggestFor = []string{"rm", "delete"}
 	return c

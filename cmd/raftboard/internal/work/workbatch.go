@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
@@ -32,17 +33,18 @@ func checkBatch(size int, runner *job.Runner) error {
 
 // itemLine is what the command of a batch reads for one item.
 type itemLine struct {
-	Key           string          `json:"key"`
-	Value         json.RawMessage `json:"value"`
-	Attempt       uint32          `json:"attempt"`
-	Lease         string          `json:"lease"`
-	Needs         []needField     `json:"needs,omitempty"`
-	Note          string          `json:"note,omitempty"`
-	EarlierResult string          `json:"earlier_result,omitempty"`
-	EarlierInput  string          `json:"earlier_input,omitempty"`
-	InputWarnings []string        `json:"input_warnings,omitempty"`
-	InDir         string          `json:"in_dir,omitempty"`
-	OutDir        string          `json:"out_dir,omitempty"`
+	Key           string             `json:"key"`
+	Value         json.RawMessage    `json:"value"`
+	Attempt       uint32             `json:"attempt"`
+	Lease         string             `json:"lease"`
+	Needs         []needField        `json:"needs,omitempty"`
+	Note          string             `json:"note,omitempty"`
+	EarlierResult string             `json:"earlier_result,omitempty"`
+	EarlierInput  string             `json:"earlier_input,omitempty"`
+	InputWarnings []string           `json:"input_warnings,omitempty"`
+	InputGaps     *boardpb.InputGaps `json:"input_gaps,omitempty"`
+	InDir         string             `json:"in_dir,omitempty"`
+	OutDir        string             `json:"out_dir,omitempty"`
 }
 
 type needField struct {
@@ -166,7 +168,8 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, dirs *job.Dir
 		return err
 	}
 	w.filesOf(dirs, lease).warnOfInputs()
-	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(), InputWarnings: inputWarnings(lease),
+	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(),
+		InputWarnings: inputWarnings(lease), InputGaps: lease.InputNotes().GetGaps(),
 		Note: lease.Retried().GetNote(), EarlierResult: lease.Retried().GetResultRef(), EarlierInput: lease.Retried().GetInputRef()}
 	if len(input) > 0 {
 		line.Value = input

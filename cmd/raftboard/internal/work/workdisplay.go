@@ -193,6 +193,9 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 		}
 	}
 	maps.DeleteFunc(d.explained, func(reason string, wasPause bool) bool { return wasPause && !paused[reason] })
+	if p.Queue.GetOwed() > 0 && p.Running+p.Queue.GetCounts().GetReady() == 0 {
+		once("owed", "waiting: "+d.a.console.OwedText(p.Queue))
+	}
 	// A last step is blocked for as long as the queue is open, so it does not count as something to do.
 	if n := p.Queue.GetCounts(); d.untilEmpty && p.Queue.GetOpen() && p.Running == 0 && p.Left() <= n.GetBlocked() {
 		once("open", d.a.console.OpenText(p.Queue))
@@ -259,6 +262,10 @@ func (d *workDisplay) finish(err error) error {
 	steering.AddSet("cancelled", p.Queue.GetCounts().GetCancelled())
 	steering.AddSet("for_others", p.Queue.GetForOthers())
 	steering.AddSet("open", p.Queue.GetOpen())
+	if d.untilEmpty {
+		d.a.console.NoteStillToPost(p.Queue)
+		steering = append(steering, jsonform.StillToPost(p.Queue)...)
+	}
 	if p.Queue != nil {
 		parked := []render.Object{}
 		for _, item := range p.Queue.GetParked() {

@@ -89,7 +89,7 @@ function attemptEntry(a, log, claim) {
   return html`<article key=${a.generation}>
     <header>
       <a href=${hrefWith({ generation: a.generation })} aria-current=${a.generation === log.generation}><b>${title}</b></a>
-      ${badge(a.ended_by ?? "held")}${a.began_wall_ms && html`<small>ran ${duration(a.ran_ms)}</small>`}
+      ${badge(a.stopped ? "requeued" : (a.ended_by ?? "held"))}${a.began_wall_ms && html`<small>ran ${duration(a.ran_ms)}</small>`}
       ${earlier?.ended_at && html`<small>ended ${age(earlier.ended_at)}</small>`}
     </header>
     <p>${a.worker}${a.process && html` on ${place(a.process)}`}</p>

@@ -38,9 +38,11 @@ function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
 function outcome(steering, target, counts) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
   const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
-  const changed = counts.changed || counts.dependents;
+  const changed = counts.changed || counts.dependents || counts.withdrawn;
+  const withdrawn = counts.withdrawn ? `, and withdrew ${plural(counts.withdrawn, "triggered item")}` : "";
   const done = counts.done ? ` The result of ${plural(counts.done, "done item")} stays. Use Retry to run the work again.` : "";
-  const title = changed ? `${steering.past} ${nameOf(target, counts.changed)}${dependents}${leases}.${done}` : "Nothing was changed.";
+  const what = `${nameOf(target, counts.changed)}${dependents}${leases}${withdrawn}`;
+  const title = changed ? `${steering.past} ${what}.${done}` : "Nothing was changed.";
   const rest = [...leftAlone(steering, counts), ...outdatedItems(counts)];
   return rest.length
     ? { title, verb: steering.verb, body: notice("Left alone:", rest), brief: `${title} Left alone: ${rest.join(" ")}` }
@@ -122,7 +124,8 @@ export const retryQuestion = (target, session) =>
       body: (counts) => html`<p>${RETRY_EFFECTS[target.filter?.status ?? target.match?.claim?.status ?? ""]}</p>
         ${textField("Note for the next worker", "note")}
         ${notice("Unless you redo them too, these stay as they are:", outdatedItems(counts))}
-        ${Boolean(counts.outdated) && checkbox("Also redo the dependents, and stop those that are running", "dependents")}`,
+        ${Boolean(counts.outdated) && checkbox("Also redo the dependents, and stop those that are running", "dependents")}
+        ${Boolean(counts.outdated) && html`<small>That withdraws the items that triggers posted for the old result.</small>`}`,
       fields: (form) => ({ note: typed(form, "note"), dependents: form.has("dependents") || undefined }),
     },
     target,

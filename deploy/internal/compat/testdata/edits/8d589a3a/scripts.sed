@@ -11,3 +11,6 @@ s/knows the feature levels 1 to 4, not 99/knows the feature levels 1 to \\d, not
 /^serve serving .* --backup-keep 1000 --backup-dir copies$/s/$/ --max-feature-level 4/
 /^serve 'serving' --data-dir d .* --tls-cert n1.crt /s/$/ --max-feature-level 4/
 }
+
+# A dependent that keeps an old result may now be a triggered item that has not run yet.
+s/stays in 1 done or running dependent/stays in 1 (done or running )?dependent/

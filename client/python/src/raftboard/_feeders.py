@@ -1,0 +1,42 @@
+"""The items that triggers will still add to a queue."""
+
+from collections.abc import Awaitable, Callable
+
+from ._engine import log
+from ._errors import Error, is_unknown_to_node
+from ._records import Object
+from ._rules import Queue
+from ._session import Request, get
+
+
+class TriggerWait:
+    """Counts a queue with its feeders for one wait, and says once why they prolong it."""
+
+    def __init__(self, pattern: str) -> None:
+        self._pattern = pattern
+        self._posted_before: int | None = 0  # None for an older node, which knows no feeders.
+        self._said_owed = self._said_feeders = False
+
+    async def count(self, send: Callable[[Request], Awaitable[Object]]) -> Queue:
+        try:
+            queue = Queue.parse(await send(get("queue", pattern=self._pattern, feeders=self._posted_before)))
+        except Error as error:
+            if self._posted_before is None or not is_unknown_to_node(error):
+                raise
+            self._posted_before = None
+            return await self.count(send)
+        self._posted_before = queue.feeders.get("posted_before", self._posted_before)
+        return queue
+
+    def explain(self, queue: Queue) -> None:
+        if queue.owed and not self._said_owed:
+            self._said_owed = True
+            step = "if the board is full, call purge or raise max_board_bytes"
+            log.warning("waiting for triggers to post %d more of %s: %s", queue.owed, self._pattern, step)
+        if queue.feeders.get("awaited") and not self._said_feeders:
+            self._said_feeders = True
+            log.info("waiting for %s: %s", self._pattern, queue.feeders["note"])
+
+    def note_feeders(self, queue: Queue) -> None:
+        if "note" in queue.feeders:
+            log.warning("%s is not complete: %s", self._pattern, queue.feeders["note"])

@@ -1,0 +1,64 @@
+"""What a job or a reader hears about the sources of an item."""
+
+import pytest
+
+import raftboard
+
+ASKS, GRADES = "claims/ask/*", "claims/grade/*"
+
+
+@pytest.fixture(autouse=True)
+def pipeline(board):
+    assert not board.add_trigger("grade", on=ASKS, post="claims/grade/", event="done", max_depth=2).warning
+    board.post("claims/ask/1", 1)
+
+
+def finish(board, pattern, job=lambda lease: 1):
+    return board.work(pattern, job, until_empty=True, max_attempts=1)
+
+
+def test_a_wait_includes_the_feeders_that_can_run(board, caplog):
+    with pytest.raises(raftboard.Error, match=r"claims/ask/\* are done \(1 unfinished\)"):
+        list(board.results(GRADES, wait=0.01))
+    finish(board, GRADES)
+    assert "(1 unfinished)" in caplog.text
+    with board.claim("claims/ask/1"):
+        assert not list(board.results(GRADES, wait=5))
+    board.pause_queue(ASKS)
+    assert not list(board.results(GRADES, wait=5))
+    assert "(1 paused)" in caplog.text
+
+
+def test_an_outdated_item_is_marked_and_withdrawn(board, caplog):
+    finish(board, ASKS)
+    assert board.retry(ASKS, status="done").outdated == 1
+    finish(board, GRADES, lambda lease: lease.input_gaps.outdated_by)
+    (grade,) = board.results(GRADES)
+    assert grade.result == grade.input_gaps.outdated_by == "claims/ask/1"
+    assert caplog.text.count("the input is outdated") == 2
+    for _ in range(2):
+        assert board.retry(ASKS, dependents=True, idempotency_key="once").withdrawn == 1
+
+
+def test_a_circle_of_reviews_ends(board):
+    for _ in range(2):
+        finish(board, ASKS)
+        finish(board, GRADES, lambda lease: board.retry(ASKS, status="done").changed)
+    finish(board, ASKS)
+    assert board.counts(GRADES)["parked"] == 1
+    assert "back -> grade -> back" in board.add_trigger("back", on=GRADES, post="claims/ask/", event="done").warning
+
+
+def test_an_identical_post_is_accepted(board):
+    assert "accept_identical" in board.post("claims/ask/1", 1).json["hint"]
+    assert board.post("claims/ask/1", 1, accept_identical=True)
+    assert not board.post("claims/ask/1", 1, priority=1, accept_identical=True)
+
+
+def test_the_poster_of_a_parent_cancels_its_children(board, connect):
+    team = connect(name="team:worker")
+    team.post("claims/parent", 1)
+    finish(board, "claims/parent", lambda lease: board.post("claims/child-1", 1).rev)
+    board.post("claims/child-2", 1)
+    cancelled = team.cancel("claims/child-*")
+    assert (cancelled.changed, cancelled.forbidden) == (1, 1)

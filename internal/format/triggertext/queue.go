@@ -1,0 +1,49 @@
+package triggertext
+
+import (
+	"fmt"
+	"strings"
+
+	wirepb "raftboard/transport/pb"
+)
+
+// patternsNamed is how many patterns of feeders a sentence names.
+const patternsNamed = 3
+
+// Owed counts the items of a queue that triggers have yet to post.
+func Owed(queue *wirepb.QueueAnswer) string {
+	if queue.GetOwed() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("triggers have yet to post %d of the blocked items, and need room on the board for that", queue.Owed)
+}
+
+// Feeders counts the items whose completion will add to a queue.
+func Feeders(queue *wirepb.QueueAnswer) string {
+	var parts []string
+	add := func(n uint64, kind string) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", kind))
+		}
+	}
+	f := queue.GetFeeders()
+	add(f.GetAwaited(), "unfinished")
+	add(f.GetLater(), "posted after the wait began")
+	add(f.GetPaused(), "paused")
+	add(f.GetParked(), "parked")
+	add(f.GetStuck(), "stuck")
+	if len(parts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("triggers will post more when %s are done (%s)", sources(f), strings.Join(parts, ", "))
+}
+
+func sources(f *wirepb.Feeders) string {
+	switch {
+	case len(f.Patterns) == 0:
+		return "items that you cannot read"
+	case len(f.Patterns) > patternsNamed:
+		return "items of " + strings.Join(f.Patterns[:patternsNamed], ", ") + " and other patterns"
+	}
+	return "items of " + strings.Join(f.Patterns, ", ")
+}
