@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // claimAll returns the completions of the items, which it has claimed.
@@ -53,6 +54,21 @@ func BenchmarkLineage(b *testing.B) {
 		r.finishAll(r.postMany(many, &boardpb.Item{Key: "claims/make/%d"}), r.storeFile(1))
 		return r
 	}
+	sums := func(level uint32, claims bool) func(*testing.B) (*queueRig, []*boardpb.Command) {
+		return func(b *testing.B) (*queueRig, []*boardpb.Command) {
+			r := pipelineAt(b, level, 0, roomy)
+			parts := r.postMany(1000, &boardpb.Item{Key: "claims/part/%d"})
+			r.finishAll(parts)
+			var keys []string
+			for i := range 128 {
+				keys = append(keys, r.postMany(1, &boardpb.Item{Key: fmt.Sprint("claims/sum/", i, "-%d"), Needs: parts})...)
+			}
+			if claims {
+				return r, slices.Repeat([]*boardpb.Command{r.command("claim_next claims/sum/*")}, len(keys))
+			}
+			return r, r.claimAll(keys)
+		}
+	}
 	one := func(r *queueRig, line string) (*queueRig, []*boardpb.Command) {
 		return r, []*boardpb.Command{r.command("%s", line)}
 	}
@@ -87,16 +103,10 @@ func BenchmarkLineage(b *testing.B) {
 			r.finishAll(r.postMany(many, &boardpb.Item{Key: "claims/job/%d", Needs: []string{"claims/setup-0"}}))
 			return one(r, "reopen claims/setup-0")
 		}},
-		{"128 results that each rest on 1000", func(b *testing.B) (*queueRig, []*boardpb.Command) {
-			r := pipelineAt(b, MaxLevel, 0, roomy)
-			parts := r.postMany(1000, &boardpb.Item{Key: "claims/part/%d"})
-			r.finishAll(parts)
-			var sums []string
-			for i := range 128 {
-				sums = append(sums, r.postMany(1, &boardpb.Item{Key: fmt.Sprint("claims/sum/", i, "-%d"), Needs: parts})...)
-			}
-			return r, r.claimAll(sums)
-		}},
+		{"128 results that each rest on 1000", sums(MaxLevel, false)},
+		{"the same at level 4", sums(state.Level4, false)},
+		{"128 claims that each need 1000", sums(MaxLevel, true)},
+		{"the same claims at level 4", sums(state.Level4, true)},
 		{"spared items after their step", func(b *testing.B) (*queueRig, []*boardpb.Command) {
 			r := spared(b)
 			return r, r.claimAll([]string{"claims/report"})

@@ -127,6 +127,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
 		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
 		"docs/triggers.md":        `done 1 `,
+		"docs/pipelines.md":       `3 files`,
 		"docs/attempts.md":        `stopped 1 running item`,
 		"docs/attachments.md":     `done 1 `,
 		"docs/git.md":             `done 2 `,

@@ -24,6 +24,7 @@
 //   - Loops and lanes keep answers for retries: window.go, loop_lanes.go.
 //   - The queue orders items by status, prerequisites and rules: queue.go, queue_needs.go, queue_rules.go.
 //   - Triggers, logs and attachments belong to items and keys: trigger.go, worker_logs.go, attachment_refs.go.
+//   - What an item comes from decides what it waits for, what stays for it and what it is told: lineage.go.
 //   - Provenance records who cites and reads what: marks.go, readers.go.
 //   - Phases, messages, files and locks have their own records: phase.go, message.go, file.go, lock.go.
 //   - Limits, a board's cap and the memory budget bound the state: limits.go, room.go, room_memory.go.

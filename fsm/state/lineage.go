@@ -122,9 +122,13 @@ func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string,
 	})
 }
 
-// itemOf is the item that a source without a star stands for, or nil.
+// itemOf is the item that a source without a star stands for, or nil. It is valid until the next call.
 func (x *Txn) itemOf(user *boardpb.Lease, source lineage.Source) *boardpb.Lease {
-	if l := x.Lease(source.Name); source.Includes(user, l) {
+	l := x.source.of(x.b.packedLease(source.Name))
+	if staged := leaseTable.staged(x).lookup(source.Name); staged != nil {
+		l = staged.v
+	}
+	if source.Includes(user, l) {
 		return l
 	}
 	return nil

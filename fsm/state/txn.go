@@ -26,6 +26,7 @@ type Txn struct {
 	matched int // so many of them have been compared with the triggers
 
 	unpacked   unpackedLeases
+	source     leasePeek  // see itemOf
 	shortPast  [2]*packed // room for storeLease
 	doneHeader packed     // the same
 
