@@ -30,6 +30,8 @@ type ancestryIndex struct {
 	byPattern links     // the same for patterns
 	unused    stringSet // records of versions that are gone, and on which nothing rests
 	memory    int
+
+	shortcuts *shortcuts // nil from a change of the invalidations until the next View
 }
 
 func (e *encoder) ancestry(board string, v *boardpb.Ancestry) Sum {

@@ -45,6 +45,7 @@ func (x *Txn) commitMarks(at uint64) {
 	commitPlain(x, at, markTable, (*encoder).invalidation)
 	for i := range markTable.staged(x).list {
 		x.b.followMark(markTable.staged(x).list[i].key)
+		x.b.lineage.ancestry.shortcuts = nil
 	}
 }
 

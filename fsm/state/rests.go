@@ -28,7 +28,7 @@ func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 	m.Invalidation = b.Invalidation(m.Ref)
 	if len(e.Cites) > 0 || b.ancestryOf(m.Ref) != nil {
 		rests := b.restsOn(m.Ref, e)
-		m.RestsOn, m.More = rests.on, rests.more
+		m.RestsOn, m.More = slices.Clone(rests.on), rests.more
 	}
 	if m.Invalidation == nil && len(m.RestsOn) == 0 && !m.More {
 		return nil
@@ -81,6 +81,7 @@ type walked struct {
 	cited      int      // how many of those it cites
 	incomplete bool
 	next       int // of below
+	work       int // the links that were followed from here, down to the nearest shortcuts
 }
 
 func (b *Board) ancestryOf(ref string) *boardpb.Ancestry {
@@ -105,6 +106,7 @@ func (b *Board) walk(ref string, e *boardpb.Entry) walked {
 				w.incomplete = true
 			}
 			b.rests.scanned++
+			w.work++
 			return b.rests.scanned < maxAncestors
 		})
 		_, removed, _ := b.Removed(p)
@@ -119,6 +121,11 @@ func (b *Board) restsOn(ref string, e *boardpb.Entry) *resting {
 	if b.rests != nil && b.rests.byRef[ref] != nil {
 		return b.rests.byRef[ref]
 	}
+	shortcuts := shortcutsOf(b).load()
+	if r := shortcuts[ref]; r != nil {
+		return r
+	}
+	var found map[string]*resting // new shortcuts
 	way := []walked{b.walk(ref, e)}
 	known := b.rests.byRef
 	known[ref] = &resting{} // citations make no circle; a file from elsewhere might
@@ -127,6 +134,15 @@ func (b *Board) restsOn(ref string, e *boardpb.Entry) *resting {
 		if at.next == len(at.below) {
 			known[at.ref].gather(b, at)
 			way = way[:len(way)-1]
+			cutShort := max(len(known), b.rests.scanned) >= maxAncestors // another reader may get further
+			if at.work += len(at.below); at.work >= shortcutWork && !cutShort {
+				if found == nil {
+					found = map[string]*resting{}
+				}
+				found[at.ref] = known[at.ref]
+			} else if len(way) > 0 {
+				way[len(way)-1].work += at.work
+			}
 			continue
 		}
 		cited := at.below[at.next]
@@ -134,11 +150,14 @@ func (b *Board) restsOn(ref string, e *boardpb.Entry) *resting {
 		if known[cited] != nil || len(known) >= maxAncestors || !canCite(cited) {
 			continue
 		}
-		if below := b.EntryByRef(cited); below != nil || b.ancestryOf(cited) != nil {
+		if r := shortcuts[cited]; r != nil {
+			known[cited] = r
+		} else if below := b.EntryByRef(cited); below != nil || b.ancestryOf(cited) != nil {
 			known[cited] = &resting{}
 			way = append(way, b.walk(cited, below))
 		}
 	}
+	shortcutsOf(b).add(found)
 	return known[ref]
 }
 

@@ -12,6 +12,7 @@ type publishedTrees struct {
 	locks       *stringSet
 	sentBack    *stringSet
 	loopsByName *stringSet
+	shortcuts   *shortcuts
 	statuses    publishedStatuses
 	current     *blockMap
 	authors     *authorMap

@@ -28,7 +28,7 @@ func callerOf(b *state.Board, name string, job *boardpb.AttemptRef) caller {
 	return c
 }
 
-// written is an entry or an invalidation.
+// written is an entry, an event or an invalidation.
 type written interface {
 	GetAuthor() string
 	GetLoop() string

@@ -11,14 +11,30 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// quietEvents is how many events are read in the hope that no citation must be followed.
-const quietEvents = 1024
+// recentEvents is how many events are read in the hope that no invalidation must be followed.
+const recentEvents = 1024
 
 // invalidatedSources lists the invalidated records that the caller has relied on, if the invalidation or the use came after a rev.
 func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.InvalidatedSource) {
-	if n.b.Invalidations() == 0 || n.isQuietAfter(afterRev) {
+	if n.b.Invalidations() == 0 {
 		return nil
 	}
+	usedIn := map[string]string{}
+	if written, enough := n.writtenAfter(afterRev); enough {
+		for _, ref := range written {
+			n.noteUse(n.b.EntryByRef(ref), afterRev, usedIn)
+		}
+	} else {
+		n.followInvalidations(afterRev, usedIn)
+	}
+	for _, ref := range slices.Sorted(maps.Keys(usedIn)) {
+		sources = append(sources, &wirepb.InvalidatedSource{Ref: strings.TrimPrefix(ref, "kv:"), By: n.b.Invalidation(ref).Author, UsedIn: usedIn[ref]})
+	}
+	return sources
+}
+
+// followInvalidations goes through all that rests on an invalidated record.
+func (n news) followInvalidations(afterRev uint64, usedIn map[string]string) {
 	var fresh, older []*boardpb.Invalidation
 	n.b.EachInvalidation(func(v *boardpb.Invalidation) bool {
 		switch {
@@ -30,31 +46,41 @@ func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.Invalidated
 		}
 		return true
 	})
-	usedIn, seen := map[string]string{}, map[string]bool{}
+	seen := map[string]bool{}
 	if len(fresh) > 0 {
 		n.findInHeldItems(afterRev, usedIn)
 	}
 	for _, v := range append(fresh, older...) {
 		n.eachCiting(v.Ref, seen, func(e *boardpb.Entry) {
-			if max(v.Rev, e.Rev) > afterRev && n.standsBy(e) {
-				usedIn[v.Ref] = strings.TrimPrefix(state.EntryRef(e), "kv:")
+			if max(v.Rev, e.Rev) > afterRev {
+				n.noteUse(e, afterRev, usedIn, v.Ref)
 			}
 		})
 	}
-	for _, ref := range slices.Sorted(maps.Keys(usedIn)) {
-		sources = append(sources, &wirepb.InvalidatedSource{Ref: strings.TrimPrefix(ref, "kv:"), By: n.b.Invalidation(ref).Author, UsedIn: usedIn[ref]})
-	}
-	return sources
 }
 
-// isQuietAfter tells that the feed proves that nothing was invalidated, and that the caller changed nothing, after a rev.
-func (n news) isQuietAfter(rev uint64) (quiet bool) {
-	left := quietEvents
+// noteUse notes the invalidated records below an entry, which may be nil. A mark names only so many, and known adds to them.
+func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]string, known ...string) {
+	if e == nil || !n.standsBy(e) {
+		return
+	}
+	for _, ref := range append(known, n.b.Mark(e).GetRestsOn()...) {
+		if v := n.b.Invalidation(ref); max(v.Rev, e.Rev) > afterRev && !n.caller.wrote(v) {
+			usedIn[ref] = strings.TrimPrefix(state.EntryRef(e), "kv:")
+		}
+	}
+}
+
+// writtenAfter lists the refs of the caller's changes after a rev. They are enough if the feed proves that nothing was invalidated since.
+func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
+	left := recentEvents
 	n.b.PeekChangesBack(func(e *boardpb.Event) bool {
-		quiet, left = e.Rev <= rev, left-1
-		return !quiet && left > 0 && e.Kind != boardpb.Kind_KIND_INVALIDATE && e.Author != n.name
+		if enough, left = e.Rev <= rev, left-1; !enough && n.caller.wrote(e) {
+			refs = append(refs, state.EntryRef(&boardpb.Entry{Key: e.Key, Version: e.Version}))
+		}
+		return !enough && left > 0 && e.Kind != boardpb.Kind_KIND_INVALIDATE
 	})
-	return quiet
+	return refs, enough
 }
 
 // eachCiting visits what cites a record, directly or through others. It goes on only once from each record in seen,
