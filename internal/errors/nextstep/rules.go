@@ -302,14 +302,13 @@ var rules = []rule{
 
 	// The cluster.
 	{after: "unavailable", when: field("tls"), step: "ask_operator", tool: askUser},
-	// A node that gives only its own count of the voters may be the one that is cut off.
-	{after: "unavailable", when: both(field(boardpb.FieldMajority), func(r refusal) bool { return r.Limit > 0 && r.Proposed == boardpb.Proposed_PROPOSED_NO }),
-		step: "retry", tool: waitAWhile},
-	{after: "unavailable", when: field(boardpb.FieldMajority), step: "ask_operator", tool: askUser},
 	{when: func(r refusal) bool { return r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }, step: "check_outcome",
 		shell: "it may have been done: look before you repeat it; {status} shows how the cluster is",
 		http:  "a write may have been applied: repeat it on any node with the same Idempotency-Key; if it had none, read before you repeat it",
 		tool:  "It may have been done. Before you repeat it, " + look},
+	// A node that gives only its own count of the voters may be the one that is cut off.
+	{after: "unavailable", when: both(field(boardpb.FieldMajority), func(r refusal) bool { return r.Limit > 0 }), step: "retry", tool: waitAWhile},
+	{after: "unavailable", when: field(boardpb.FieldMajority), step: "ask_operator", tool: askUser},
 	{after: "unavailable", step: "retry", shell: "nothing was done, so it is safe to repeat; {status} shows how the cluster is", tool: waitAWhile},
 	{after: "limit_idempotency_keys", step: "retry", tool: waitAWhile,
 		shell: "wait, or let the cluster reach feature level 2 ({status} shows it), where the command line's keys do not pile up"},
