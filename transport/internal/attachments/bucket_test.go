@@ -3,21 +3,52 @@
 package attachments_test
 
 import (
+	"bytes"
+	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 )
 
-func TestTheFirstUploadsPassABucketThatLimitsWritesAndItsLifecycleRuleIsShown(t *testing.T) {
-	if os.Getenv("TEST_S3") == "" {
-		t.Skip("it needs the bucket of tools/s3.sh")
+// anyBucket is the bucket of tools/s3.sh, or else one in memory that does no more than an upload needs.
+func anyBucket(t *testing.T) http.Handler {
+	t.Helper()
+	if os.Getenv("TEST_S3") != "" {
+		return httputil.NewSingleHostReverseProxy(must(url.Parse(os.Getenv("AWS_ENDPOINT_URL"))))
 	}
-	bucket := httputil.NewSingleHostReverseProxy(must(url.Parse(os.Getenv("AWS_ENDPOINT_URL"))))
+	for name, value := range map[string]string{"TEST_S3": "s3://bucket", "AWS_REGION": "eu-west-1", "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"} {
+		t.Setenv(name, value)
+	}
+	var objects sync.Map
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch data, found := objects.Load(r.URL.Path); {
+		case r.Method == http.MethodPut:
+			objects.Store(r.URL.Path, must(io.ReadAll(r.Body)))
+		case r.URL.Query().Has("prefix"):
+			list := ""
+			for name, data := range objects.Range {
+				if key := strings.TrimPrefix(name.(string), "/bucket/"); strings.HasPrefix(key, r.URL.Query().Get("prefix")) {
+					list += fmt.Sprintf("<Contents><Key>%s</Key><Size>%d</Size></Contents>", key, len(data.([]byte)))
+				}
+			}
+			_, _ = io.WriteString(w, "<ListBucketResult>"+list+"</ListBucketResult>")
+		case found:
+			http.ServeContent(w, r, "", time.Now(), bytes.NewReader(data.([]byte)))
+		default:
+			http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
+		}
+	})
+}
+
+func TestTheFirstUploadsPassABucketThatLimitsWritesAndItsLifecycleRuleIsShown(t *testing.T) {
+	bucket := anyBucket(t)
 	var written sync.Map // the names of the last second
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := r.URL.Path; r.Method == http.MethodPut {
@@ -31,7 +62,7 @@ func TestTheFirstUploadsPassABucketThatLimitsWritesAndItsLifecycleRuleIsShown(t 
 		bucket.ServeHTTP(w, r)
 	}))
 	t.Cleanup(front.Close)
-	t.Setenv("AWS_ENDPOINT_URL", front.URL)
+	t.Setenv("AWS_ENDPOINT_URL_S3", front.URL)
 	store := newStore(t)
 	f := start(t, store, store, store)
 	var uploads sync.WaitGroup
