@@ -33,7 +33,7 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 	}
 	place := l.keptAt(opts)
 	out := kept.Output{Key: l.Key(), Task: l.task(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
-		Result: done.Result, ResultsKey: done.ResultsKey, Cites: done.Cites}
+		After: l.record(l.Context()).GetAfter(), Result: done.Result, ResultsKey: done.ResultsKey, Cites: done.Cites}
 	if unkept := place.Keep(dir, out); unkept != nil {
 		return done, fmt.Errorf("%w; the output could not be kept on this machine either: %v", err, unkept)
 	}
@@ -54,7 +54,7 @@ func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	}
 	out.Generation = l.Generation()
 	_ = place.Write(out) // an item lists only its last few attempts, so without this the job may run again after a long outage
-	if changed, err := l.afterEndedSince(ctx, out.BeganWallMs); survivable(err) || ctx.Err() != nil {
+	if changed, err := l.prerequisitesChanged(ctx, out); survivable(err) || ctx.Err() != nil {
 		return done, true, l.sayWhere(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
 	} else if changed || err != nil { // what cannot be checked may have changed
 		return done, false, nil
@@ -106,18 +106,27 @@ func (l *Lease) continues(generation uint64) bool {
 	return false
 }
 
-// afterEndedSince tells whether one of the items that this one comes after has ended since a time.
-func (l *Lease) afterEndedSince(ctx context.Context, wallMs int64) (bool, error) {
+// prerequisitesChanged tells whether an output is outdated by changes that a grant does not show.
+func (l *Lease) prerequisitesChanged(ctx context.Context, out kept.Output) (bool, error) {
 	item, _, err := l.loop.b.Get(ctx, l.Key(), ReadOptions{})
-	for _, pattern := range item.GetLease().GetAfter() {
+	patterns := item.GetLease().GetAfter()
+	if err != nil || !slices.Equal(patterns, out.After) {
+		return true, err
+	}
+	for _, need := range l.Needs() {
+		if need.ResultRef == "" { // only its time tells that it was done again
+			patterns = append(patterns, need.Key)
+		}
+	}
+	for _, pattern := range patterns {
 		q := &wirepb.LeasesQuery{Pattern: pattern, Limit: 1000, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED}}
 		for more := true; more; more = q.After != "" {
 			page, _, err := l.loop.b.Leases(ctx, q, ReadOptions{})
-			if err != nil || slices.ContainsFunc(page.Leases, func(row *wirepb.LeaseRow) bool { return row.Lease.GetEndedWallMs() > wallMs }) {
+			if err != nil || slices.ContainsFunc(page.Leases, func(row *wirepb.LeaseRow) bool { return row.Lease.GetEndedWallMs() > out.BeganWallMs }) {
 				return true, err
 			}
 			q.After = page.Next
 		}
 	}
-	return false, err
+	return false, nil
 }

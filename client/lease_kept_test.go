@@ -87,6 +87,16 @@ func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
 			return err
 		},
 		"what it comes after": func(b *jobBoard) error { return finish(b, "jobs/first2") },
+		"its list of after": func(b *jobBoard) error {
+			_, err := b.Edit(b.t.Context(), client.Selection{Keys: []string{"jobs/a"}}, client.Changes{After: &[]string{"jobs/need"}})
+			return err
+		},
+		"a need without a result": func(b *jobBoard) error {
+			_, err := b.Retry(b.t.Context(), client.Selection{Keys: []string{"jobs/need"}, Statuses: []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DONE}}, client.RetryOptions{})
+			mustBe(b.t, err, nil)
+			_, err = claim(b.t, b.t.Context(), b.loop(), "jobs/need", 0).Complete(b.t.Context(), nil, "")
+			return err
+		},
 		"a forced release": func(b *jobBoard) error {
 			claim(b.t, b.t.Context(), b.loop(), "jobs/a", 0)
 			_, err := b.ForceRelease(b.t.Context(), "jobs/a", "no")
@@ -106,8 +116,8 @@ func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
 		withOwnTemp(t, func(t *testing.T) {
 			b, ctx := newJobBoard(t, 1, 5, jobSettings(0, 0)), t.Context()
 			uploaded(t, b.Board, "first", nil, client.TransferOptions{})
-			mustBe(t, finish(b, "jobs/first1"), nil)
-			b.enqueue(&boardpb.Item{Key: "jobs/a", After: []string{"jobs/first*"}})
+			mustBe(t, errors.Join(finish(b, "jobs/first1"), finish(b, "jobs/need")), nil)
+			b.enqueue(&boardpb.Item{Key: "jobs/a", Needs: []string{"jobs/need"}, After: []string{"jobs/first*"}})
 			lease := claim(t, ctx, b.loop(), "jobs/a", 0)
 			breakStore(t, b.cluster, 15*time.Second)
 			_, err := keepingJob(t, new(atomic.Int32))(ctx, lease)

@@ -13,7 +13,7 @@ import pytest
 from cluster import Cluster
 
 import raftboard
-from raftboard import Item, _kept, _transfer, _workspace
+from raftboard import Item, _filecache, _kept, _transfer, _workspace
 
 MIB = 1 << 20
 
@@ -352,27 +352,42 @@ def test_kept_output_is_stored_later_unless_its_task_has_changed(node, options, 
     def job(lease):
         (lease.output_dir / "epoch3").write_bytes(b"weights")
         (lease.output_dir / "last").symlink_to(lease.output_dir / "epoch3")
+        if lease.key == "claims/tidied":
+            try:
+                lease.complete("first")
+            finally:
+                (lease.output_dir / "last").unlink()
         return lease.complete("first") if itself and lease.key == "claims/itself" else "first"
 
     def finish(key):
         board.post(key, 1)
-        with board.claim(key) as lease:
-            lease.complete()
+        run(key)
+
+    def run(key):
+        with board.claim(key) as lease:  # Unlike lease.complete, this stores no result.
+            board.request("POST", f"claims/{lease.handle}/complete", {})
 
     configure("max_attachment_bytes=1")
     finish("claims/x1")
     board.post_all([Item(f"claims/{key}", 1, after=["claims/x1"]) for key in ("same", "itself", "edited")])
     board.post("claims/report", 1, after=["claims/x*"])
+    finish("claims/need")
+    board.post_all([Item("claims/moved", 1), Item("claims/redone", 1, needs=["claims/need"])])
+    if itself:
+        board.post("claims/tidied", 1)
     with pytest.raises(raftboard.Stuck):
         work(job)
     assert str(_kept.root()) in node.command("why", "claims/same", "-b", options["board"])
     configure("max_attachment_bytes=0")
     board.edit("claims/edited", value=2)
     finish("claims/x2")
+    board.edit("claims/moved", after=["claims/x1"])
+    board.retry("claims/need", status="done")
+    run("claims/need")
     board.retry("claims/*")
     work(lambda lease: "second")
     found = rows(board)
-    assert [found[key].result for key in ("same", "itself", "edited", "report")] == ["first"] * 2 + ["second"] * 2
+    assert {key for key, row in found.items() if row.result == "first"} == {"same", "itself"}
     assert names(found["same"]) == ["epoch3", "last"]
 
 
@@ -415,6 +430,21 @@ def test_items_that_share_a_file_move_it_once_and_cannot_spoil_it(relay, file):
     relay.board.post_all(Item(f"claims/{n}", n, attach=shared) for n in range(12))
     assert relay.board.work("claims/*", job, until_empty=True, max_attempts=1, concurrency=4).done == 12
     assert b"".join(relay.requests.queue).count(b"/download?") == 1
+
+
+def test_the_thread_of_a_cancelled_copy_does_not_disturb_the_next_one(tmp_path):
+    def copy(path):
+        with path.open("wb") as target:
+            together.wait()
+            cached.copy_to(target)
+
+    (tmp_path / "model").write_bytes(data := os.urandom(16 * MIB))
+    with (tmp_path / "model").open("rb") as source:
+        cached, together = _filecache.Cached(len(data), file=source), threading.Barrier(2)
+        (cancelled := threading.Thread(target=copy, args=[tmp_path / "a"])).start()
+        copy(tmp_path / "b")
+        cancelled.join()
+    assert [(tmp_path / name).read_bytes() == data for name in "ab"] == [True, True]
 
 
 def test_the_files_of_a_failure_are_stored_on_request(board, work, tmp_path):

@@ -25,7 +25,8 @@ const (
 // Output is what one attempt has made, beside its files.
 type Output struct {
 	Key         string
-	Task        string // a hash of what the job was given
+	Task        string   // a hash of what the job was given
+	After       []string // the item's list, if the cluster could be asked for it
 	BeganWallMs int64
 	Generation  uint64 // of the last attempt that tried to store it
 	Result      []byte

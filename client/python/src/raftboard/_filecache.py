@@ -7,7 +7,7 @@ import shutil
 import tempfile
 import threading
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import IO
 
 from ._records import Attachment
@@ -23,11 +23,13 @@ class Cached:
     size: int
     busy: bool = False
     file: IO[bytes] | None = None  # Until a download has succeeded, there is none.
+    reading: threading.Lock = field(default_factory=threading.Lock)  # The thread of a cancelled job may still copy.
 
     def copy_to(self, target: IO[bytes]) -> bool:
-        if self.file:
-            _copy(self.file, target)
-        return bool(self.file)
+        with self.reading:
+            if file := self.file:
+                _copy(file, target)
+        return bool(file)
 
     def fill(self, source: IO[bytes]) -> None:
         """A disk that takes no copy only costs another download."""

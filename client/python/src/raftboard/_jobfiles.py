@@ -16,7 +16,7 @@ from ._disk import COMPLETION, NEEDS_DIR, Attach, find
 from ._engine import Runner, backoff, first, in_thread, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
-from ._kept import Kept, sweep
+from ._kept import Kept, sizes_in, sweep
 from ._records import Attachment, Object, attachments_in, encode
 from ._session import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
@@ -189,6 +189,7 @@ async def store_outputs(
             hold.unfit_files = error
         if space.outputs and hold.halt() != "cancelled":
             _keep_outputs(hold, space.outputs, {} if attach else completion)  # The files of `attach` may change.
+            await _note_after(hold, run, error)
         raise
     return {"attachments": references(files)} if files else {}
 
@@ -202,12 +203,26 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
     space = hold.workspace
     if not space.inherited:
         place = _kept_for(hold)
+        with suppress(OSError):  # The job then runs again.
+            place.refused = sizes_in(outputs)
         space.unstored = place, completion
         hold.journal.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
         result = base64.b64encode(encode(completion["result"])).decode()
-        (outputs / COMPLETION).write_bytes(encode(completion | {"result": result}))
+        (outputs / COMPLETION).write_bytes(encode(completion | {"result": result, "sizes": sizes_in(outputs)}))
         space.left_to_worker = True
+
+
+async def _note_after(hold: Hold, run: Runner, cause: BaseException) -> None:
+    if hold.workspace.unstored and isinstance(cause, Exception) and not hold.loss():
+        with suppress(Error):
+            after = await run(_after_of(hold))
+            hold.workspace.unstored[0].after = [] if hold.loss() else after  # A free item may have been edited.
+
+
+async def _after_of(hold: Hold) -> list[str]:
+    rows = (await hold.session.send(get("claims", pattern=hold.name, limit=1)))["claims"]
+    return [pattern for row in rows for pattern in row.get("after", ())]
 
 
 async def find_kept(hold: Hold, run: Runner) -> tuple[Kept, Object] | None:
@@ -215,7 +230,7 @@ async def find_kept(hold: Hold, run: Runner) -> tuple[Kept, Object] | None:
     if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_for(hold)).find)):
         return None
     try:
-        changed = await run(_after_ended_since(hold, record["made_in"]))
+        changed = await run(_prerequisites_changed(hold, record))
     except (Unavailable, RateLimited):
         raise
     except Error:  # What cannot be checked may have changed.
@@ -223,11 +238,14 @@ async def find_kept(hold: Hold, run: Runner) -> tuple[Kept, Object] | None:
     return None if changed else (place, record["completion"])
 
 
-async def _after_ended_since(hold: Hold, generation: int) -> bool:
-    """Whether one of the items that this one comes after has ended since an attempt began."""
-    send = hold.session.send
-    rows = (await send(get("claims", pattern=hold.name, limit=1)))["claims"]
-    if not (patterns := rows and rows[0].get("after")):
+async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
+    """Whether an output is outdated by changes that a grant does not show."""
+    send, generation = hold.session.send, record["made_in"]
+    if (patterns := await _after_of(hold)) != record["after"]:
+        return True
+    # Of a need without a result, only the time tells that it was done again.
+    patterns += [need["key"] for need in hold.grant.get("needs", ()) if not need.get("result_ref")]
+    if not patterns:
         return False
     attempts = (await send(get("logs", key=hold.name)))["attempts"]
     began_ms = next((row.get("began_wall_ms", 0) for row in attempts if row["generation"] == generation), 0)

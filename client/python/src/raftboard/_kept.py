@@ -11,6 +11,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from ._disk import COMPLETION
 from ._records import Object, encode
 
 MAX_BYTES = 20 << 30
@@ -42,6 +43,11 @@ def remove_tree(top: Path) -> None:
     shutil.rmtree(top, ignore_errors=True)
 
 
+def sizes_in(top: Path) -> dict[str, int]:
+    files = (path for path in sorted(top.rglob("*")) if path.is_symlink() or not path.is_dir())
+    return {path.relative_to(top).as_posix(): path.lstat().st_size for path in files if path != top / COMPLETION}
+
+
 def sweep() -> bool:
     """Remove the outputs that are too old, and say whether the others have reached a bound."""
     sizes = []
@@ -60,6 +66,8 @@ class Kept:
     def __init__(self, board: object, grant: Object) -> None:
         self._grant, self._place = grant, root() / _hash([board, grant["key"]])
         self.files = self._place / "files"
+        self.after: list[str] = []  # The item's list, if the cluster could be asked for it.
+        self.refused: dict[str, int] = {}  # The sizes of the files when they could not be stored.
         needs = [[need["key"], need.get("result_ref")] for need in grant.get("needs", ())]
         version = grant.get("posted_version") or grant.get("version")
         self._task = _hash([version, grant.get("retried", {}).get("note", ""), needs])
@@ -71,6 +79,9 @@ class Kept:
             raise PermissionError(f"{root()} is not private to this user: remove it, or set TMPDIR")
         self.remove()
         self._place.mkdir()
+        sizes = sizes_in(outputs)
+        if sizes.keys() != self.refused.keys() or any(sizes[name] < size for name, size in self.refused.items()):
+            completion = {}  # The job has changed its files since. Only a log may grow.
         outputs = outputs.parent.resolve() / outputs.name
         for link in [] if outputs.is_symlink() else list(outputs.rglob("*")):
             if link.is_symlink() and (target := Path(os.path.realpath(link))).is_relative_to(outputs):
@@ -78,20 +89,18 @@ class Kept:
                     link.unlink()
                     link.symlink_to(os.path.relpath(target, link.parent))
         outputs.rename(self.files)
-        sizes = self._sizes()
+        sizes = sizes_in(self.files)
         (self._place / "bytes").write_text(str(sum(sizes.values())))
         with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
             self._write(
                 {
                     "task": self._task,
+                    "after": self.after,
                     "listing": _hash(sizes),
                     "completion": completion,
                     "made_in": self._grant["generation"],
                 }
             )
-
-    def _sizes(self) -> dict[str, int]:
-        return {str(path): path.lstat().st_size for path in sorted(self.files.rglob("*")) if not path.is_dir()}
 
     def _write(self, record: Object) -> None:
         new = self._place / "new"
@@ -104,7 +113,7 @@ class Kept:
             record: Object = json.loads((self._place / "result.json").read_bytes()) if _root_is_ours() else {}
             if not record.get("completion") or [record["task"], record["listing"]] != [
                 self._task,
-                _hash(self._sizes()),
+                _hash(sizes_in(self.files)),
             ]:
                 return None
             for attempt in self._grant["previous"]:

@@ -2,6 +2,9 @@ package job
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -12,26 +15,56 @@ import (
 
 // completion is also written by the Python client.
 type completion struct {
-	Result     []byte   `json:"result"`
-	ResultsKey string   `json:"results_key"`
-	Cites      []string `json:"cites"`
+	Result     []byte           `json:"result"`
+	ResultsKey string           `json:"results_key"`
+	Cites      []string         `json:"cites"`
+	Sizes      map[string]int64 `json:"sizes"`  // of all files, by name
+	Copies     []string         `json:"copies"` // the files that are there only for this completion
 }
 
 // LeaveCompletion is for a job that completes its own item, but cannot store the files in out. Its worker can wait
 // for longer, and can keep the output for a later attempt.
-func LeaveCompletion(out string, op *boardpb.Complete) error {
-	text, _ := json.Marshal(completion{op.Result, op.ResultsKey, op.Cites})     // it has only texts
-	return os.WriteFile(filepath.Join(out, attachfile.Completion), text, 0o644) // in a container, the job may be another user
+func LeaveCompletion(out string, op *boardpb.Complete, copies ...string) error {
+	text, _ := json.Marshal(completion{op.Result, op.ResultsKey, op.Cites, sizesIn(out), copies}) // it has only texts and numbers
+	return os.WriteFile(filepath.Join(out, attachfile.Completion), text, 0o644)                   // in a container, the job may be another user
 }
 
-// LeftCompletion returns what a job has left in that way.
-func LeftCompletion(out string) (_ client.Done, found bool) {
-	path := filepath.Join(out, attachfile.Completion)
-	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
-		return client.Done{}, false
+// LeftCompletion returns what a job has left in that way. It is intact unless the job has since added, removed or shortened
+// a file. A file may grow, because the refusal itself may go to a log there.
+func LeftCompletion(out string) (_ client.Done, found, intact bool) {
+	c, found := readCompletion(out)
+	intact = found && maps.EqualFunc(c.Sizes, sizesIn(out), func(then, now int64) bool { return now >= then })
+	return client.Done{Result: c.Result, ResultsKey: c.ResultsKey, Cites: c.Cites}, found, intact
+}
+
+// WithdrawCompletion removes what was left, so that the job can complete its item anew.
+func WithdrawCompletion(out string) error {
+	c, found := readCompletion(out)
+	if !found {
+		return nil
 	}
-	var c completion
+	for _, name := range append(c.Copies, attachfile.Completion) {
+		if err := os.Remove(filepath.Join(out, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+func readCompletion(out string) (c completion, found bool) {
+	path := filepath.Join(out, attachfile.Completion)
+	if info, err := os.Lstat(path); out == "" || err != nil || !info.Mode().IsRegular() {
+		return c, false
+	}
 	text, err := os.ReadFile(path)
 	found = err == nil && json.Unmarshal(text, &c) == nil
-	return client.Done{Result: c.Result, ResultsKey: c.ResultsKey, Cites: c.Cites}, found
+	return c, found
+}
+
+func sizesIn(out string) map[string]int64 {
+	sizes := map[string]int64{}
+	for _, f := range ListFiles(out) {
+		sizes[string([]rune(f.Name))] = f.Size // JSON replaces bytes that are not UTF-8 in the same way
+	}
+	return sizes
 }

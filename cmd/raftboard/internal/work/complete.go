@@ -24,6 +24,9 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	cmd, write := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}, transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 	if inJob {
+		if err := job.WithdrawCompletion(cli.Getenv("RAFTBOARD_OUT")); err != nil {
+			return err
+		}
 		if write.Files, err = filesLeftIn(cli.Getenv("RAFTBOARD_OUT")); err != nil {
 			return a.leaveToWorker(op, paths, err)
 		}
@@ -55,15 +58,16 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 
 // leaveToWorker hands a completion whose files cannot be stored to the worker. It returns the cause, because the item is not done yet.
 func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) error {
+	var copies []string
 	out := cmp.Or(cli.Getenv("RAFTBOARD_OUT"), job.NoDir)
 	others, err := transfer.Find(paths)
 	for i := 0; i < len(others) && err == nil; i++ {
 		if to := filepath.Join(out, others[i].Name); cli.FromRoot(others[i].Path) != to {
-			err = copyFile(others[i], to)
+			copies, err = append(copies, others[i].Name), copyFile(others[i], to)
 		}
 	}
 	if err == nil {
-		err = job.LeaveCompletion(out, op)
+		err = job.LeaveCompletion(out, op, copies...)
 	}
 	if err == nil {
 		a.console.WarnOfLoss("the worker takes over the result of %s and its files when this job ends", op.Key)

@@ -63,8 +63,10 @@ func (f jobFiles) fetch(ctx context.Context) error {
 // outcome takes a command as a success if it has left its completion to the worker. Its exit status then only reports that.
 func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 	if ending == nil || commandFailed(ending) {
-		if left, found := job.LeftCompletion(f.out); found {
+		if left, found, intact := job.LeftCompletion(f.out); intact {
 			return left, nil
+		} else if found {
+			return done, fmt.Errorf("its files changed after its completion was refused: %w", cmp.Or[error](ending, &job.UnfinishedError{}))
 		}
 	}
 	return done, ending

@@ -178,8 +178,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || err == nil && f.requireFinish && !endedItself(ctx, lease)) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
 	}
-	if done, left := files.outcome(client.Done{}, cmp.Or[error](err, &job.UnfinishedError{})); left == nil && !endedItself(ctx, lease) {
-		done, err := files.store(ctx, done, nil, false)
+	if _, left, intact := job.LeftCompletion(files.out); left && (err == nil || intact && commandFailed(err)) && !endedItself(ctx, lease) {
+		done, err := files.outcome(client.Done{}, err)
+		done, err = files.store(ctx, done, err, err != nil)
 		return a.finishStored(ctx, f, lease, done, err)
 	}
 	if err != nil || f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) {
