@@ -107,6 +107,8 @@ func TestSparedFilesGoBeforeAnyLimitWarns(t *testing.T) {
 			if left < 50 || left == 250 {
 				t.Fatalf("%d of 250 items are left", left)
 			}
+			r.must("claim claims/report")
+			r.must("append facts/a %s", jsonOf("", 5000)) // what a running step writes pushes out no more
 			r.runStep("claims/report", left, 250-left)
 		})
 	}

@@ -18,6 +18,7 @@ type lineageIndex struct {
 	owed      totals // how many items triggers owe, by the prefix of their keys
 	feeders   links  // from a feeder to the steps that wait for it
 	unmatched totals // pending steps that wait for a first match, by pattern
+	held      totals // steps that run, by pattern
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
@@ -98,18 +99,21 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	}
 	b.lineage.triggered.move(key, old.GetLineage().GetCauseItem(), l.GetLineage().GetCauseItem())
 	b.lineage.feeders.move(key, old.GetLineage().GetFeeder(), l.GetLineage().GetFeeder())
-	b.countUnmatched(old, -1)
-	b.countUnmatched(l, +1)
+	b.countPending(old, -1)
+	b.countPending(l, +1)
 	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
 		b.countSteps(old, -1)
 		b.countSteps(l, +1)
 	}
 }
 
-func (b *board) countUnmatched(l *boardpb.Lease, sign int) {
+func (b *board) countPending(l *boardpb.Lease, sign int) {
 	Patterns(activeAfter(l), func(entry string, bit uint32) {
 		if l.Unmatched&bit != 0 {
 			b.lineage.unmatched.add(entry, 1, sign)
+		}
+		if isHeld(l) {
+			b.lineage.held.add(entry, 1, sign)
 		}
 	})
 }

@@ -13,8 +13,9 @@ import (
 // A step gets the files of the results that it comes after, so retention spares those while the step is pending. A
 // user who sets keep_done relies on the room, so they go all the same before any limit comes near.
 
-// sparedPercent is how much of a limit may be used. Warnings begin at 80 %.
-const sparedPercent = 75
+// How much of a limit may be used; warnings begin at 80 %. A step that runs has been told what it gets, so its own
+// claim and log must not push out more.
+const sparedPercent, sparedPercentWhileHeld = 75, 79
 
 type sparedItems struct {
 	byEntry  links     // by entry of after, then by rev and key
@@ -56,12 +57,11 @@ func (b *board) wants(entry string, rev uint64) bool {
 
 // SpareExpired keeps an expired item if a step waits for its files, and tells whether it has.
 func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
-	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed == 0 || !isDone(l) || x.s.isCrowded(x.b, 0) ||
-		len(x.EntryAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
+	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed == 0 || !isDone(l) || len(x.EntryAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
 		return false
 	}
 	for _, g := range x.groupsMatching(l.Key) {
-		if Covers(g.pattern, l) && x.b.wants(g.pattern.text, lineage.EndedRev(l)) {
+		if Covers(g.pattern, l) && x.b.wants(g.pattern.text, lineage.EndedRev(l)) && !x.s.isCrowded(x.b, g.pattern.text, 0) {
 			x.spareFor(l, g.pattern.text)
 			return true
 		}
@@ -91,9 +91,13 @@ func (x *Txn) ReturnSpared() {
 	})
 }
 
-// isCrowded tells whether a board is near a limit, with so many more bytes of files.
-func (s *State) isCrowded(b *board, upload uint64) bool {
-	near := func(used, limit uint64) bool { return 100*used >= sparedPercent*limit }
+// isCrowded tells whether a board is too near a limit to spare the items of an entry, with so many more bytes of files.
+func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
+	percent := uint64(sparedPercent)
+	if b.lineage.held.of(entry) > 0 {
+		percent = sparedPercentWhileHeld
+	}
+	near := func(used, limit uint64) bool { return 100*used >= percent*limit }
 	fileLimit := cmp.Or(b.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes)
 	if upload > min(fileLimit, cmp.Or(b.settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes)) {
 		upload = 0 // it is refused in any case
@@ -121,9 +125,8 @@ func (s *State) CrowdedOut(upload *boardpb.UploadBegin) (board, key string) {
 		if _, begun := uploadTable.on(s.boards[ClusterBoard]).get(upload.GetId()); upload.GetBoard() == name && !begun && !upload.Renew {
 			size = upload.Size
 		}
-		if !s.Unsettled(name) && !s.Paused(name) && s.isCrowded(b, size) {
-			pair, _ := b.lineage.spared.byEntry.pairs.Min()
-			_, at, _ := strings.Cut(pair, "\x00")
+		pair, _ := b.lineage.spared.byEntry.pairs.Min()
+		if entry, at, _ := strings.Cut(pair, "\x00"); !s.Unsettled(name) && !s.Paused(name) && s.isCrowded(b, entry, size) {
 			_, key = splitRevKey(at)
 			return name, key
 		}
