@@ -13,15 +13,27 @@ import (
 
 // lineageIndex is what a board derives for those rules.
 type lineageIndex struct {
-	triggered links  // from an item to those that triggers have posted for its results
-	firings   links  // the same for firings, and also from the refs of their causes
-	owed      totals // how many items triggers owe, by the prefix of their keys
-	feeders   links  // from a feeder to the steps that wait for it
-	unmatched totals // pending steps that wait for a first match, by pattern
-	held      totals // steps that run, by pattern
+	triggered links      // from an item to those that triggers have posted for its results
+	firings   links      // the same for firings, and also from the refs of their causes
+	owed      totals     // how many items triggers owe, by the prefix of their keys
+	feeders   links      // from a feeder to the steps that wait for it
+	unmatched stepCounts // pending steps that wait for a first match, by pattern
+	held      stepCounts // steps that run, by pattern
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
+}
+
+// stepCounts has a number for each pattern, and no zeros. Unlike totals, it costs an empty board only a word.
+type stepCounts map[string]int
+
+func (c *stepCounts) add(entry string, n int) {
+	if *c == nil {
+		*c = stepCounts{}
+	}
+	if (*c)[strings.Clone(entry)] += n; (*c)[entry] == 0 { // the key must not keep the record that it was read from
+		delete(*c, entry)
+	}
 }
 
 // hasLineage tells whether an item, which may be nil, comes from anything.
@@ -110,10 +122,10 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 func (b *board) countPending(l *boardpb.Lease, sign int) {
 	Patterns(activeAfter(l), func(entry string, bit uint32) {
 		if l.Unmatched&bit != 0 {
-			b.lineage.unmatched.add(entry, 1, sign)
+			b.lineage.unmatched.add(entry, sign)
 		}
 		if isHeld(l) {
-			b.lineage.held.add(entry, 1, sign)
+			b.lineage.held.add(entry, sign)
 		}
 	})
 }

@@ -24,8 +24,8 @@ const (
 
 type runIndex struct {
 	patterns patternMap[Pattern]
-	steps    totals    // the items that have each pattern in their after
-	unused   stringSet // by rev and pattern
+	steps    stepCounts // the items that have each pattern in their after
+	unused   stringSet  // by rev and pattern
 	memory   int
 }
 
@@ -69,7 +69,7 @@ func (b *board) followRuns(old, v *boardpb.PatternRuns) {
 func (b *board) followUnusedRuns(v *boardpb.PatternRuns) {
 	switch index := &b.lineage.runs; {
 	case v == nil:
-	case index.steps.of(v.Pattern) == 0:
+	case index.steps[v.Pattern] == 0:
 		index.unused.Insert(revKey(v.Rev, v.Pattern))
 	default:
 		index.unused.Delete(revKey(v.Rev, v.Pattern))
@@ -78,7 +78,7 @@ func (b *board) followUnusedRuns(v *boardpb.PatternRuns) {
 
 func (b *board) countSteps(l *boardpb.Lease, sign int) {
 	Patterns(l.GetAfter(), func(entry string, _ uint32) {
-		b.lineage.runs.steps.add(entry, 1, sign)
+		b.lineage.runs.steps.add(entry, sign)
 		b.followUnusedRuns(b.runsOf(entry))
 	})
 }

@@ -94,7 +94,7 @@ func (x *Txn) ReturnSpared() {
 // isCrowded tells whether a board is too near a limit to spare the items of an entry, with so many more bytes of files.
 func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	percent := uint64(sparedPercent)
-	if b.lineage.held.of(entry) > 0 {
+	if b.lineage.held[entry] > 0 {
 		percent = sparedPercentWhileHeld
 	}
 	near := func(used, limit uint64) bool { return 100*used >= percent*limit }

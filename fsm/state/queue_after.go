@@ -290,7 +290,7 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		}
 		noneWillCome := finished && queue.Covers(p)
 		if x.postponesFollowers(entry, noneWillCome) {
-			matched = matched || noneWillCome && !x.afterGroup(entry).matched() && (x.b.lineage.unmatched.of(entry) > 0 || !x.AtLevel(Level5))
+			matched = matched || noneWillCome && !x.afterGroup(entry).matched() && (x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5))
 			return
 		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {

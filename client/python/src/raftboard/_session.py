@@ -329,9 +329,9 @@ class Call:
                 if code == "limit_requests":
                     pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
                 elif code in ("unavailable", "read_timeout", "slow_reader"):
+                    session.move_on(node)
                     if rounds and answer.get("field") in ("majority", "replay"):  # No other node has done better.
                         session.warn_of_outage(node, answer["message"])
-                    session.move_on(node)
                 elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
                     without_store[node] = answer
                     if len(without_store) == len(session.nodes):  # The cluster has no store only if all say so.
