@@ -40,6 +40,8 @@ def test_a_lone_node_names_the_lost_majority_and_never_looks_empty(binary, tmp_p
         assert refused("status", f"--token={token}")["field"] == "majority"
         assert refused("status", "--check", f"--token={token}")["check"] == "crit"
         assert refused("post", "claims/b", "1", f"--token={token}", "--leader-wait=2s")["proposed"] == "no"
+        for wait in range(600, 900, 30):  # Some of these make the last try as short as a try can be.
+            assert refused("append", "facts/a", "1", f"--token={token}", f"--leader-wait={wait}ms")["proposed"] == "no"
         stale = refused("get", "claims/a", "--consistency=stale", "--cert=n0.crt", "--key=n0.key", "--leader-wait=1s")
         assert "has not applied its log" in stale["message"]
         fresh = refused("get", "claims/a", "--cert=n0.crt", "--key=n0.key", "--leader-wait=1s")

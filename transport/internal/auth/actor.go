@@ -32,6 +32,9 @@ const (
 	TokenHeader  = "authorization"
 
 	newsWait = 2 * time.Second // for news of a credential that this node has not heard of
+
+	// A client's last try lasts 450 ms. A refusal that misses it turns "nothing was done" into "unknown".
+	newsWaitInOutage = 50 * time.Millisecond
 )
 
 // Authenticator finds out who a call is from.
@@ -164,7 +167,7 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 func timeForNews(ctx context.Context, n *node.Node) time.Duration {
 	wait := newsWait
 	if n.Unapplied() > 0 || n.Outage() != nil {
-		wait /= 4
+		wait = newsWaitInOutage
 	}
 	if until, bounded := ctx.Deadline(); bounded {
 		wait = min(wait, max(time.Until(until)*3/4, time.Millisecond))
