@@ -53,6 +53,36 @@ func TestAWorkerRunsOneJobUntilTheClusterHasAStore(t *testing.T) {
 	})
 }
 
+func TestAWorkerRunsOneJobWhileTheStoreIsTheWrongOne(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		withOwnTemp(t, func(t *testing.T) {
+			var forgotten atomic.Bool
+			cluster := clustertest.Start(t, clustertest.Options{Nodes: nodes, Configure: func(_ int, c *transport.Config) {
+				if forgotten.Load() {
+					c.Attachments = t.TempDir()
+					if nodes > 1 {
+						c.Attachments = ""
+					}
+				}
+			}})
+			b := jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
+			b.enqueue(&boardpb.Item{Key: "jobs/d", Value: []byte("1"), Attachments: uploaded(t, b.Board, "first", []byte("1"), client.TransferOptions{})})
+			forgotten.Store(true)
+			for i := range nodes {
+				cluster.Kill(i)
+				cluster.Restart(i)
+			}
+			ctx, stop := context.WithTimeout(t.Context(), 40*time.Second)
+			defer stop()
+			var runs atomic.Int32
+			mustBe(t, b.Work(ctx, client.WorkOptions{Pattern: "jobs/*"}, keepingJob(t, &runs)), nil)
+			if outputs, _ := filepath.Glob(kept.Root() + "/*/files/out"); runs.Load() != 1 || len(outputs) != 1 {
+				t.Errorf("with %d nodes, the worker ran %d jobs, and kept %v", nodes, runs.Load(), outputs)
+			}
+		})
+	}
+}
+
 func TestNoJobRunsAgainForAStoreThatIsDown(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		withOwnTemp(t, func(t *testing.T) {

@@ -66,7 +66,7 @@ func (o *outputWait) goesOn(err error) (waits bool) {
 	w, refused := o.lease.loop.worker, resultOf(err)
 	switch {
 	case w == nil || w.claiming.Err() != nil:
-	case o.clusterDown:
+	case o.clusterDown, errcode.HasWrongStore(refused): // even with UntilEmpty, which must outlast a move of the store
 		waits = true
 	case errcode.LacksStore(refused):
 		waits = !w.opts.UntilEmpty

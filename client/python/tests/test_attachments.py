@@ -347,6 +347,29 @@ def test_a_worker_runs_one_job_until_the_cluster_has_a_store(binary, tmp_path):
         assert [row["attempts"] for row in board.claims(state="free")] == [0, 0, 0]
 
 
+@pytest.mark.parametrize(("size", "store"), [(1, "other"), (3, "")], ids=["wrong_store", "not_shared"])
+def test_a_worker_runs_one_job_while_the_store_is_the_wrong_one(binary, tmp_path, file, size, store):
+    def job(lease):
+        runs.append(lease.key)
+        if len(runs) > 1:
+            stop.set()
+        (lease.output_dir / "out").write_bytes(b"new")
+        lease.logger.addFilter(lambda record: "worker waits" not in record.msg or stop.set())
+
+    runs, stop = [], threading.Event()
+    flags = (f"--attachments={tmp_path}/store",)
+    with Cluster(binary, tmp_path, size, secure=False, flags=flags) as cluster, cluster.operator() as board:
+        until_the_store_works(board, file("small"))
+        board.set("draft", 1, attach=[file("a", b"a")])
+        cluster.flags = (f"--attachments={store and tmp_path / store}",)
+        for node in range(size):
+            cluster.kill(node)
+            cluster.start(node)
+        board.post_all(Item(f"claims/{n}", n) for n in range(3))
+        board.work("claims/*", job, stop=stop)
+        assert len(runs) == len(list(_kept.root().glob("*/files/out"))) == 1
+
+
 @pytest.mark.parametrize(("work", "itself"), [("work", True), ("async work_batch", False)], indirect=["work"])
 def test_kept_output_is_stored_later_unless_its_task_has_changed(node, options, board, work, itself, configure):
     def job(lease):

@@ -19,6 +19,11 @@ func LacksStore(r *boardpb.Result) bool {
 	return r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && r.Field == "no_store"
 }
 
+// HasWrongStore tells that the nodes do not all see the store with the cluster's files, which an operator must correct.
+func HasWrongStore(r *boardpb.Result) bool {
+	return r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && (r.Field == "not_shared" || r.Field == "wrong_store")
+}
+
 // RulesOutFiles tells that an upload would be refused again, however often its job ran.
 func RulesOutFiles(r *boardpb.Result) bool {
 	code := r.GetCode()

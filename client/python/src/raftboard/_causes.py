@@ -55,6 +55,11 @@ def lacks_store(cause: object) -> bool:
     return isinstance(cause, Error) and cause.code == "store_unavailable" and cause.json.get("field") == "no_store"
 
 
+def has_wrong_store(error: Error) -> bool:
+    """Whether the nodes do not all see the store with the cluster's files, which an operator must correct."""
+    return error.code == "store_unavailable" and error.json.get("field") in ("not_shared", "wrong_store")
+
+
 def holds_up_files(cause: object) -> bool:
     """Whether files cannot move for a reason that is no fault of their item."""
     if not isinstance(cause, Error):

@@ -10,7 +10,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from ._causes import NoRoomOnDisk, holds_up_files, lacks_store
+from ._causes import NoRoomOnDisk, has_wrong_store, holds_up_files, lacks_store
 from ._config import setting
 from ._disk import COMPLETION, NEEDS_DIR, Attach, find
 from ._engine import Runner, backoff, first, in_thread, log, now
@@ -140,6 +140,8 @@ class OutputTransfer(JobTransfer):
             return False
         if lacks_store(error):
             waits = not worker.until_empty
+        elif has_wrong_store(error):
+            waits = True  # Even with until_empty, which must outlast a move of the store.
         elif holds_up_files(error):
             waits = (not worker.until_empty or error.code == "store_unavailable") and await in_thread(sweep)
         else:
