@@ -10,12 +10,12 @@ import (
 // patternsNamed is how many patterns of feeders a sentence names.
 const patternsNamed = 3
 
-// Owed counts the items of a queue that triggers have yet to post.
+// Owed counts the items of a queue that triggers have yet to post. A trigger that is catching up counts as only one.
 func Owed(queue *wirepb.QueueAnswer) string {
 	if queue.GetOwed() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("triggers have yet to post %d of the blocked items, and need room on the board for that", queue.Owed)
+	return fmt.Sprintf("triggers have yet to post at least %d of the blocked items, and need room on the board for that", queue.Owed)
 }
 
 // Feeders counts the items whose completion will add to a queue.

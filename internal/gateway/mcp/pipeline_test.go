@@ -113,7 +113,7 @@ func TestAnAgentHearsOfOwedItems(t *testing.T) {
 		settings.MaxBoardBytes = 4096
 		must(lead.SetBoard(t.Context(), "default", settings, 0))
 		must(b.AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "check", On: "findings/*", Post: "claims/check-", Existing: true}))
-		h.call("bb_claims", args{"pattern": "claims/check-*", "wait": 5}, `timeout: .*yet to post 1 .*raise max_board_bytes`)
+		h.call("bb_claims", args{"pattern": "claims/check-*", "wait": 5}, `timeout: .*yet to post at least 1 .*raise max_board_bytes`)
 		time.AfterFunc(time.Second, func() { must(b.SetQueue(t.Context(), &boardpb.QueueSet{Pattern: "claims/check-*", Open: new(false)})) })
 		h.call("bb_claim", args{"next": "claims/check-*", "wait": 5}, `timeout: .*To keep waiting`)
 		h.call("bb_claim", args{"next": "claims/check-*"}, `timeout: .*triggers wait for room.*Tell your user`)

@@ -60,7 +60,7 @@ func (a *app) noteOutdated(_ context.Context, _ *client.Board, s selection, tota
 		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
 	} else {
 		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
-		a.console.Warn("hint: that withdraws the ones that a trigger posted, and the new result gets new ones")
+		a.console.Warn("hint: if a trigger posted any of them, that command withdraws those instead, and the trigger posts new ones for the new result")
 	}
 }
 
