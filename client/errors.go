@@ -26,7 +26,7 @@ type Error struct {
 	Result *boardpb.Result
 	cause  error // a context's end or a connection's failure, when there is one
 
-	failures []error // what each endpoint last failed by, if none answered
+	failures error // what each endpoint last failed by, if none answered
 }
 
 // Error gives message and hint; nothing should ever compare this text.
@@ -55,12 +55,12 @@ func (e *Error) Unwrap() error { return e.cause }
 // As also finds the reason for which a node's certificate was not trusted.
 func (e *Error) As(target any) bool {
 	_, isTLS := target.(*x509.UnknownAuthorityError)
-	return isTLS && errors.As(errors.Join(e.failures...), target)
+	return isTLS && errors.As(e.failures, target)
 }
 
 // Is makes errors.Is(err, ErrStaleLease) and its like work.
 func (e *Error) Is(target error) bool {
-	if (target == certs.ErrNoTLS || target == certs.ErrNeedsTLS) && errors.Is(errors.Join(e.failures...), target) {
+	if (target == certs.ErrNoTLS || target == certs.ErrNeedsTLS) && errors.Is(e.failures, target) {
 		return true
 	}
 	switch t := target.(type) {
@@ -216,7 +216,7 @@ const FieldTLS = "tls"
 func (r *router) unheard(proposed boardpb.Proposed, cause error, what string) *Error {
 	causes, step := r.causes()
 	e := unanswered(proposed, cause, "%s: %s", what, causes)
-	e.failures = r.failures()
+	e.failures = errors.Join(r.failures()...)
 	if step != "" && proposed == boardpb.Proposed_PROPOSED_NO {
 		e.Result.Field, e.Result.Hint = FieldTLS, step
 	} else if advice := egress.Advice(r.dialErrors()); advice != "" && proposed == boardpb.Proposed_PROPOSED_NO {

@@ -114,6 +114,39 @@ func TestSparedFilesGoBeforeAnyLimitWarns(t *testing.T) {
 	}
 }
 
+func TestAParkedStepKeepsItsFilesUntilItIsCancelled(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 1, "")
+	r.postStep("claims/report", "claims/make/*")
+	r.finishWithFiles(3, "claims/make/%d")
+	r.must("fail claims/report gen=%d park", r.must("claim claims/report").Generation)
+	r.twin = r.restored()
+	r.finishWithFiles(1, "claims/other/%d")
+	r.settle()
+	whileParked := board.CountsOf(r.board(), "claims/make/*").Done
+	r.must(`op cancel_items {items {pattern: "claims/report"}}`)
+	if r.settle(); whileParked != 3 || board.CountsOf(r.board(), "claims/make/*").Done != 0 {
+		t.Errorf("the parked step had %d inputs, and the cancelled one has %v", whileParked, board.CountsOf(r.board(), "claims/make/*"))
+	}
+}
+
+func TestAMarkPassesThroughADependentThatWasPurged(t *testing.T) {
+	r := gradedPipeline(t)
+	r.must("enqueue claims/fetch 1")
+	r.must("enqueue claims/ask/0 1 needs=claims/fetch")
+	r.must("enqueue claims/sum 1 needs=claims/ask/0")
+	r.must("enqueue claims/mail 1 needs=claims/sum")
+	r.finishAll([]string{"claims/fetch"})
+	r.finishNext("claims/ask/0")
+	r.finishNext("claims/sum")
+	r.must("purge claims/ask/0 done")
+	r.must("reopen claims/fetch")
+	for _, pattern := range []string{"claims/grade/*", "claims/mail"} {
+		if got := r.must("claim_next %s", pattern); got.InputNotes.GetGaps().GetOutdatedBy() == "" {
+			t.Errorf("%s is not told that its input is outdated", got.Key)
+		}
+	}
+}
+
 func TestAStepFromLevel4IsToldAfterTheRise(t *testing.T) {
 	r := pipelineAt(t, state.Level4, 3, "")
 	r.postStep("claims/report", "claims/make/*")
@@ -173,7 +206,7 @@ func TestAStepIsToldOfTheFeedersThatItDidNotWaitFor(t *testing.T) {
 	r.must(`op queue_set {pattern: "claims/ask/1" paused: true}`)
 	grades, _ := state.ParsePattern("claims/grade/*")
 	n := board.CountFeeders(r.board(), r.board().Lease("claims/report").PostedPos, "claims/report", grades)
-	if got := r.must("claim claims/report"); !got.NeedsMarks || n != (lineage.FeederCounts{Later: 1, Paused: 1, Parked: 1, Stuck: 1}) {
+	if got := r.must("claim claims/report"); !got.NeedsMarks || got.InputNotes.GetGaps().GetFeeders() != 3 || n != (lineage.FeederCounts{Later: 1, Paused: 1, Parked: 1, Stuck: 1}) {
 		t.Errorf("the feeders are %+v, and the grant is %v", n, got)
 	}
 }
@@ -298,5 +331,18 @@ func TestAForkOfAnEarlierRevIsNotOutdated(t *testing.T) {
 	r.must(`op board_fork {from: "default" name: "then" at_rev: %d}`, rev)
 	if now, then := r.board().Lease(grade).Lineage.Gaps, r.fsm.View().Board("then").Lease(grade).Lineage.Gaps; now.GetOutdatedBy() != "claims/ask/0" || then != nil {
 		t.Errorf("the grade has the gaps %v, and in the fork %v", now, then)
+	}
+}
+
+func TestAResultRestsOnItsInvalidatedInput(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	keys := r.postMany(3, &boardpb.Item{Key: "claims/%d"})
+	r.must("invalidate claims/0@1")
+	r.finishAll(keys)
+	r.must("invalidate claims/1@1")
+	for i, key := range keys {
+		if m := r.board().Mark(r.board().Key(key).Newest()); (m != nil) != (i < 2) {
+			t.Errorf("the result of %s has the mark %v", key, m)
+		}
 	}
 }

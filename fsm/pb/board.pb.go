@@ -11547,7 +11547,7 @@ type InputGaps struct {
 	Gone        uint64                 `protobuf:"varint,1,opt,name=gone,proto3" json:"gone,omitempty"`                                  // done items that it needs or comes after, and that had been removed when it began
 	PerhapsGone uint64                 `protobuf:"varint,2,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"` // up to so many more: they were removed while it ran, or the board cannot count them exactly
 	Parked      uint64                 `protobuf:"varint,3,opt,name=parked,proto3" json:"parked,omitempty"`                              // items that it comes after, and that were parked when it began
-	// Unfinished items that may still add to its input through triggers, and that it does not wait for. Only InputNotes have this.
+	// Unfinished items that may still add to its input through triggers, and that it does not wait for. Only InputNotes count the later ones.
 	Feeders uint64 `protobuf:"varint,4,opt,name=feeders,proto3" json:"feeders,omitempty"`
 	// A need, an entry of after or the item of its cause. The result of that was sent back, or was itself made from such a result.
 	OutdatedBy    string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
@@ -13562,9 +13562,10 @@ type FollowUp struct {
 	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
 	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
 	// Feature level 5.
-	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"` // followers: each of them also looks for a feeder. feeder: when all have, they look once more
-	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`       // outdated, feeder: the pass that from belongs to
-	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`        // outdated: the generation and the end of the attempt that made the result
+	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"`                         // followers: each of them also looks for a feeder. feeder: when all have, they look once more
+	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to
+	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
+	PassedOver    uint64    `protobuf:"varint,14,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the parked, paused and stuck ones so far
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13688,6 +13689,13 @@ func (x *FollowUp) GetMade() *Previous {
 		return x.Made
 	}
 	return nil
+}
+
+func (x *FollowUp) GetPassedOver() uint64 {
+	if x != nil {
+		return x.PassedOver
+	}
+	return 0
 }
 
 // Steered is what a cancel, retry or edit has done since its caller last heard of it (feature level 4).
@@ -17979,7 +17987,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\x12\x1e\n" +
 	"\n" +
 	"unfinished\x18\a \x01(\x04R\n" +
-	"unfinished\"\xdf\x04\n" +
+	"unfinished\"\x80\x05\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -17997,7 +18005,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\x03R\buntilTMs\x12\x18\n" +
 	"\arecheck\x18\v \x01(\bR\arecheck\x12\x12\n" +
 	"\x04pass\x18\f \x01(\rR\x04pass\x120\n" +
-	"\x04made\x18\r \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\"\xba\x01\n" +
+	"\x04made\x18\r \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\x12\x1f\n" +
+	"\vpassed_over\x18\x0e \x01(\x04R\n" +
+	"passedOver\"\xba\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +

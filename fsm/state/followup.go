@@ -186,9 +186,9 @@ func (x *Txn) changeRev() uint64 {
 
 // sweep offers each the keys that an index has under a head, from one on. It returns the first key that each
 // does not take, or "" at the end.
-func (x *Txn) sweep(index *links, head, from string, each func(key string) bool) (next string) {
+func (x *Txn) sweep(pairs *stringSet, head, from string, each func(key string) bool) (next string) {
 	prefix := head + "\x00"
-	index.pairs.Ascend(prefix+from, func(pair string) bool {
+	pairs.Ascend(prefix+from, func(pair string) bool {
 		key, found := strings.CutPrefix(pair, prefix)
 		if x.s.budget.Spend(budget.Key); found && !each(key) {
 			next = key
@@ -264,7 +264,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		valid := f.Kind > steeringLeft && f.Kind <= feederLeft && f.Kind != triggersLeft && (why == "" || f.Kind == feederLeft) && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		valid := f.Kind > steeringLeft && f.Kind <= feederLeft && f.Kind != triggersLeft && (why == "" || f.Kind > triggersLeft) && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})

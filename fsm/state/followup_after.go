@@ -110,7 +110,7 @@ func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 	if x.AtLevel(Level5) { // one that came before it in this commit may have begun it again
 		f = x.followUp(followersLeft, f.Key)
 	}
-	next := x.sweep(&x.b.followers, f.Key, f.From, func(key string) bool {
+	next := x.sweep(&x.b.followers.pairs, f.Key, f.From, func(key string) bool {
 		if !x.hasRoom(taken) {
 			return false
 		}

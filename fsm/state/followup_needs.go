@@ -37,7 +37,7 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	x.s.budget.Spend(budget.Read)
 	if len(edges) > 0 {
 		inRange := func(key string) bool { return key != "" && (len(edges) == 1 || key < edges[1]) }
-		edges[0] = x.sweep(&x.b.neededBy, f.Key, edges[0], func(key string) bool {
+		edges[0] = x.sweep(&x.b.neededBy.pairs, f.Key, edges[0], func(key string) bool {
 			if !inRange(key) || !changed.takes(key) {
 				return false
 			}
@@ -89,7 +89,7 @@ func (x *Txn) noteLost(old *boardpb.Lease) {
 }
 
 func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
-	x.resumeAt(f, x.sweep(&x.b.onceNeededBy, f.Key, f.From, func(key string) bool {
+	x.resumeAt(f, x.sweep(&x.b.onceNeededBy.pairs, f.Key, f.From, func(key string) bool {
 		if !changed.takes(key) {
 			return false
 		}

@@ -19,6 +19,7 @@ type lineageIndex struct {
 	feeders   links      // from a feeder to the steps that wait for it
 	unmatched stepCounts // pending steps that wait for a first match, by pattern
 	held      stepCounts // steps that run, by pattern
+	parked    stepCounts // by entry of after
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
@@ -55,7 +56,9 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 	}
 	if len(l.After) > 0 && (cameBack(old, l) || !slices.Equal(old.GetAfter(), l.After)) {
 		if x.joinRuns(l); old.GetPosted() {
-			lineage.Change(l, func(v *boardpb.Lineage) { v.AfterPos, v.Feeder, v.NoFeeder = x.NextQueuePos(), "", false })
+			lineage.Change(l, func(v *boardpb.Lineage) {
+				v.AfterPos, v.Feeder, v.NoFeeder, v.Gaps.Feeders = x.NextQueuePos(), "", false, 0
+			})
 		}
 	}
 	if isHeld(l) && !isHeld(old) {
@@ -87,7 +90,7 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 		l, lostInputs = x.withLateGaps(l)
 		x.endRuns(l)
 	}
-	if resultRef != "" && (hasLineage(l) || x.b.citing.Len() > 0) {
+	if resultRef != "" && (hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations()) {
 		x.recordAncestry(l, resultRef, lostInputs)
 	}
 	return l
@@ -111,15 +114,21 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	}
 	b.lineage.triggered.move(key, old.GetLineage().GetCauseItem(), l.GetLineage().GetCauseItem())
 	b.lineage.feeders.move(key, old.GetLineage().GetFeeder(), l.GetLineage().GetFeeder())
-	b.countPending(old, -1)
-	b.countPending(l, +1)
+	b.countUnfinished(old, -1)
+	b.countUnfinished(l, +1)
 	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
 		b.countSteps(old, -1)
 		b.countSteps(l, +1)
 	}
 }
 
-func (b *board) countPending(l *boardpb.Lease, sign int) {
+func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED {
+		for _, entry := range l.After {
+			b.lineage.parked.add(entry, sign)
+			b.followSparing(entry)
+		}
+	}
 	Patterns(activeAfter(l), func(entry string, bit uint32) {
 		if l.Unmatched&bit != 0 {
 			b.lineage.unmatched.add(entry, sign)

@@ -1,11 +1,15 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -58,7 +62,7 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 			v.Refs = append(v.Refs, keyRef(splitRef(sentBack.ResultRef)))
 		}
 	}
-	if input := x.EntryAt(l.Key, l.PostedVersion); len(input.GetCites()) > 0 && !input.Triggered {
+	if input := x.EntryAt(l.Key, l.PostedVersion); len(input.GetCites()) > 0 && !input.Triggered || input != nil && x.Invalidation(EntryRef(input)) != nil {
 		v.Refs = append(v.Refs, EntryRef(input))
 	}
 	room := maxListedInputs
@@ -73,6 +77,26 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 	}
 	slices.Sort(v.Refs)
 	if v.Refs = slices.Compact(v.Refs); !isEmptyAncestry(v) {
+		ancestryTable.put(x, v.Ref, v, false)
+	}
+}
+
+// restOnInput runs when a version is invalidated. If that is the input of a done item, the result now rests on it.
+// To store this for every result would cost all items a record.
+func (x *Txn) restOnInput(ref string) {
+	key, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
+	l := x.Lease(key)
+	result := x.EntryAt(splitRef(l.GetResultRef()))
+	if !x.AtLevel(Level5) || result == nil || EntryRef(result) == ref {
+		return
+	}
+	input := keyRef(key, l.PostedVersion)
+	if replaced := leaseinfo.ReplacedInput(l); replaced != "" {
+		input = "kv:" + replaced
+	}
+	v := cmp.Or(proto.CloneOf(x.b.ancestryOf(EntryRef(result))), &boardpb.Ancestry{Ref: EntryRef(result), Rev: result.Rev})
+	if input == ref && !slices.Contains(v.Refs, ref) {
+		v.Refs = append(v.Refs, ref)
 		ancestryTable.put(x, v.Ref, v, false)
 	}
 }

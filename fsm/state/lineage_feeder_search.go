@@ -20,9 +20,10 @@ const aboveAllKeys = "\x7f"
 // feederSearch looks for a feeder that a step must wait for. It goes down the keys, because workers mostly go up:
 // the feeder that it finds then lasts. Pass 0 begins at the last one found, and pass 1 covers all.
 type feederSearch struct {
-	x        *Txn
-	step     *boardpb.Lease
-	patterns []Pattern
+	x          *Txn
+	step       *boardpb.Lease
+	patterns   []Pattern
+	passedOver uint64
 
 	inVain             map[obstacle]bool
 	scanned, stuckWork int
@@ -44,7 +45,7 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 		return
 	}
 	fed, triggers := widestPatterns(step.After), x.b.triggers.awaited
-	s := feederSearch{x: x, step: step, patterns: feederPatterns(slices.Clone(triggers), fed), inVain: map[obstacle]bool{}}
+	s := feederSearch{x: x, step: step, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
 	x.s.budget.Spend(changePrice(step) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
 	var found, next string
 	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
@@ -55,27 +56,31 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	pass, from := f.Pass, f.From
 	if found == "" && pass == 0 {
 		if found, next = s.scan(cmp.Or(from, step.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
-			pass, from = 1, aboveAllKeys
+			pass, from, s.passedOver = 1, aboveAllKeys, 0
 		}
 	}
 	if found == "" && pass > 0 {
 		found, next = s.scan(from)
 	}
 	if next != "" {
-		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: f.Key, From: next, Pass: pass})
+		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: f.Key, From: next, Pass: pass, PassedOver: s.passedOver})
 		return
 	}
 	x.endFollowUp(f)
-	x.setFeeder(step, found, found == "" && pass > 0)
+	x.setFeeder(step, found, found == "" && pass > 0, s.passedOver)
 }
 
-func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool) {
+func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool, passedOver uint64) {
+	if !hasNone || isHeld(step) {
+		passedOver = step.Lineage.GetGaps().GetFeeders()
+	}
 	old := step.Lineage.GetFeeder()
-	if awaiting, _ := x.awaits(step); awaiting == step.Awaiting && feeder == old && hasNone == step.Lineage.GetNoFeeder() {
+	if awaiting, _ := x.awaits(step); awaiting == step.Awaiting && feeder == old && hasNone == step.Lineage.GetNoFeeder() &&
+		passedOver == step.Lineage.GetGaps().GetFeeders() {
 		return
 	}
 	step = CloneLease(step)
-	lineage.Change(step, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder = feeder, hasNone })
+	lineage.Change(step, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder, v.Gaps.Feeders = feeder, hasNone, passedOver })
 	// Without a first match, the feeder decides whether the step is stuck, and with it whatever waits for the step.
 	if x.PutLease(step); step.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(step) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: aboveAllKeys, Recheck: true})
@@ -138,8 +143,14 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 		p, _ := ParsePattern(entry)
 		isPeer = isPeer || slices.Contains(s.step.After, entry) && p.Match(key)
 	})
-	return l.Pending() && !isPeer && lineage.RootPos(l) < max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) &&
-		(isHeld(l) || s.x.HoldOn(key).Why != boardpb.FieldPaused && !s.waitsInVain(obstacle{name: key}))
+	if !l.Posted || isPeer || lineage.RootPos(l) >= max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) {
+		return false
+	}
+	canRun := isHeld(l) || l.Pending() && s.x.HoldOn(key).Why != boardpb.FieldPaused && !s.waitsInVain(obstacle{name: key})
+	if !canRun {
+		s.passedOver++
+	}
+	return canRun
 }
 
 // waitsInVain tells whether an obstacle stays until somebody acts, or until the step has run.

@@ -19,7 +19,7 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 		return
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
-		if !lineage.CauseIsOutdated(v) {
+		if gaps.Feeders = v.Gaps.Feeders; !lineage.CauseIsOutdated(v) {
 			v.OutdatedRev = 0 // this state begins with the mark
 		}
 		v.Gaps = gaps

@@ -1,6 +1,10 @@
 package state
 
 import (
+	"cmp"
+	"fmt"
+	"strings"
+
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/internal/budget"
@@ -23,12 +27,23 @@ func (x *Txn) outdate(l *boardpb.Lease) {
 	for _, walk := range x.WaitersOf(l) {
 		begin(walk.Head)
 	}
-	x.firingsFor(l, func(f *boardpb.Firing) {
-		f = proto.CloneOf(f)
-		f.Lineage.Gaps, f.Lineage.OutdatedRev = &boardpb.InputGaps{OutdatedBy: f.Lineage.CauseItem}, x.changeRev()
-		x.s.budget.Spend(firingMemory(f) / budget.Read)
-		x.PutFiring(f)
-	})
+	if ref := "kv:" + l.ResultRef; x.b.lineage.ancestry.naming.has(ref) {
+		x.outdateVersion(ref, lineage.EndedRev(l))
+	}
+	x.firingsFor(l, x.outdateFiring)
+}
+
+// outdateVersion begins the key of its follow-up with the rev. Older versions then go first, so each has one turn,
+// however many ways lead to it.
+func (x *Txn) outdateVersion(ref string, rev uint64) {
+	x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: fmt.Sprintf("%s%016x %s", aboveAllKeys, rev, ref)})
+}
+
+func (x *Txn) outdateFiring(f *boardpb.Firing) {
+	f = proto.CloneOf(f)
+	f.Lineage.Gaps, f.Lineage.OutdatedRev = &boardpb.InputGaps{OutdatedBy: f.Lineage.CauseItem}, x.changeRev()
+	x.s.budget.Spend(firingMemory(f) / budget.Read)
+	x.PutFiring(f)
 }
 
 // firingsFor calls each for the firings of an item's latest result, and of earlier ones that were sent back.
@@ -97,18 +112,15 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 // advanceOutdated takes one pass for each index of users. A held user that ends meanwhile moves to a later index.
 func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.s.budget.Spend(budget.Change)
-	indexes, from, taken := x.b.userIndexes(), f.From, 0
-	for pass := f.Pass; pass < uint32(len(indexes)); pass++ {
-		source := lineage.Source{Link: indexes[pass].link, Name: f.Key}
-		from = x.sweep(indexes[pass].links, f.Key, from, func(key string) bool {
+	passes, from, taken := x.passesOverUsers(f), f.From, 0
+	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
+		from = x.sweep(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
 			if !x.hasRoom(taken) {
 				return false
 			}
 			taken++
-			x.s.budget.Spend(budget.Read)
-			if user := x.Lease(key); x.lacksMark(user, source, f.Made) {
-				x.markOutdated(user, f.Key)
-			}
+			x.s.budget.Spend(2 * budget.Read)
+			passes[pass].visit(key)
 			return true
 		})
 		if x.followUp(outdatedLeft, f.Key) != f { // an earlier result has made it begin again
@@ -120,6 +132,56 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 		}
 	}
 	x.endFollowUp(f)
+}
+
+type userPass struct {
+	pairs *stringSet
+	visit func(string)
+}
+
+// passesOverUsers goes from a source to its users. The links of removed items are gone, so from the ref of a result it goes
+// through their ancestries instead.
+func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
+	if _, ref, isVersion := strings.Cut(f.Key, " "); isVersion {
+		return x.passesOverAncestry(ref)
+	}
+	for _, index := range x.b.userIndexes() {
+		passes = append(passes, userPass{&index.pairs, func(key string) {
+			if user := x.Lease(key); x.lacksMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
+				x.markOutdated(user, f.Key)
+			}
+		}})
+	}
+	return passes
+}
+
+// passesOverAncestry marks the few firings of a removed version at once.
+func (x *Txn) passesOverAncestry(ref string) []userPass {
+	removed := !x.b.keeps(ref)
+	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(by string) {
+		key, version := splitRef(strings.TrimPrefix(by, "kv:"))
+		if e := x.EntryAt(key, version); e == nil && x.b.ancestryOf(by).Rev > x.b.ancestryOf(ref).GetRev() { // an imported board may have a circle
+			x.outdateVersion(by, x.b.ancestryOf(by).Rev)
+		} else if user := x.Lease(cmp.Or(e.GetForClaim().GetKey(), key)); removed && by == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
+			source, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
+			x.markOutdated(user, source)
+		}
+	}}
+	if !removed {
+		return []userPass{results}
+	}
+	eachPair(&x.b.lineage.firings.pairs, ref+"\x00", func(_, key string) bool {
+		if f, _ := lookup(x, firingTable, key); f.GetLineage().GetCauseItem() != "" && !lineage.CauseIsOutdated(f.Lineage) {
+			x.outdateFiring(f)
+		}
+		return true
+	})
+	return []userPass{results, {&x.b.citing, func(by string) {
+		key, _ := splitRef(strings.TrimPrefix(by, "kv:"))
+		if v := x.Lease(key).GetLineage(); v.GetCauseItem() != "" && !lineage.CauseIsOutdated(v) && x.OriginOf(key).Cause == ref {
+			x.markOutdated(x.Lease(key), v.CauseItem)
+		}
+	}}}
 }
 
 // lacksMark tells whether an item has used the result that an attempt at its source made, and does not say so yet.

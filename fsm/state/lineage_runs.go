@@ -185,7 +185,7 @@ func (x *Txn) beginRuns(l *boardpb.Lease) {
 // endRuns runs when a held step is completed. Its rev is that of its grant, so it has seen the items up to there.
 func (x *Txn) endRuns(step *boardpb.Lease) {
 	Patterns(step.After, func(entry string, _ uint32) {
-		if x.FollowerCount(entry) > 1 {
+		if x.FollowerCount(entry) > 1 { // a parked step does not count, or one that is forgotten would join all later runs
 			return
 		}
 		v := x.editRuns(entry)

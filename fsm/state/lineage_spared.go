@@ -10,7 +10,7 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A step gets the files of the results that it comes after, so retention spares those while the step is pending. A
+// A step gets the files of the results that it comes after, so retention spares those until the step is done or cancelled. A
 // user who sets keep_done relies on the room, so they go all the same before any limit comes near.
 
 // How much of a limit may be used; warnings begin at 80 %. A step that runs has been told what it gets, so its own
@@ -50,19 +50,26 @@ func (b *board) eachUnwanted(entry string, each func(key string) bool) {
 	}
 }
 
-// wants tells whether a pending step with an entry in its after waits for an item that was done at a rev.
+// wants tells whether a pending or parked step with an entry in its after waits for an item that was done at a rev.
 func (b *board) wants(entry string, rev uint64) bool {
-	return rev > b.runsOf(entry).GetSparesAfterRev() && b.followers.has(entry)
+	return rev > b.runsOf(entry).GetSparesAfterRev() && (b.followers.has(entry) || b.lineage.parked[entry] > 0)
 }
 
 // SpareExpired keeps an expired item if a step waits for its files, and tells whether it has.
 func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
-	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed == 0 || !isDone(l) || len(x.EntryAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
+	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed+len(x.b.lineage.parked) == 0 || !isDone(l) || len(x.EntryAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
 		return false
 	}
-	for _, g := range x.groupsMatching(l.Key) {
-		if Covers(g.pattern, l) && x.b.wants(g.pattern.text, lineage.EndedRev(l)) && !x.s.isCrowded(x.b, g.pattern.text, 0) {
-			x.spareFor(l, g.pattern.text)
+	entries := []string{l.Key}
+	x.eachRunsOf(l, func(entry string) { entries = append(entries, entry) })
+	for _, g := range x.groupsMatching(l.Key) { // a step from feature level 4 has no runs yet
+		if Covers(g.pattern, l) {
+			entries = append(entries, g.pattern.text)
+		}
+	}
+	for _, entry := range entries {
+		if x.b.wants(entry, lineage.EndedRev(l)) && !x.s.isCrowded(x.b, entry, 0) {
+			x.spareFor(l, entry)
 			return true
 		}
 	}

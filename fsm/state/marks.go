@@ -31,6 +31,7 @@ func (x *Txn) PutInvalidation(v *boardpb.Invalidation) {
 	v.Execution = x.head.execution
 	x.head.liveBytes += MarkBytes(v)
 	markTable.put(x, v.Ref, v, false)
+	x.restOnInput(v.Ref)
 }
 
 // MarkBytes is what an invalidation counts for against the board's cap.

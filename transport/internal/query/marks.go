@@ -104,12 +104,11 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 			own = append(own, refOf(newest))
 		}
 	}
-	own = append(own, l.Retried.GetResultRef())
 	for _, p := range l.Previous {
 		own = append(own, p.PartialRefs...)
 	}
 	for i, ref := range own {
-		if !slices.Contains(own[:i], ref) {
+		if !slices.Contains(own[:i], ref) && ref != l.Retried.GetResultRef() { // the claim says that this was sent back, and the job replaces it
 			visit(ref)
 		}
 	}

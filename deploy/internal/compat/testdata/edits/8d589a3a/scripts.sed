@@ -14,3 +14,8 @@ s/knows the feature levels 1 to 4, not 99/knows the feature levels 1 to \\d, not
 
 # A dependent that keeps an old result may now be a triggered item that has not run yet.
 s/stays in 1 done or running dependent/stays in 1 (done or running )?dependent/
+
+# A version that is cited now leaves its sources behind when it goes. They are unknown only if it went before the citation.
+/^exec raftboard append findings\/slow 1 --cite draft --as scout$/d
+/^exec raftboard set draft 2 --if-version 1 --as scout$/a\
+exec raftboard append findings/slow 1 --cite draft@1 --as scout
