@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/board"
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -157,7 +158,8 @@ func (w *pipelineWalk) steps(n int) {
 		}
 		if i%10 == 0 {
 			w.checkFlags()
-			w.sweep()
+			sweeps, _ := board.PlanSweep(w.fsm.View(), w.now)
+			w.sendSweeps(sweeps)
 			w.observe(true)
 			w.checkFiles()
 		}

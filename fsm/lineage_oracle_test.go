@@ -30,13 +30,13 @@ const (
 
 // fact is a version as the oracle knows it. The oracle forgets nothing.
 type fact struct {
-	from              []*fact
-	invalid, hasFile  bool
-	outdated          bool // the board had to see that it was sent back, or made from such a result
-	sentBack          bool
-	uncertain         bool // inputs came or went while it was made
-	item              *tracedItem
-	doneAt, removedAt int
+	from                       []*fact
+	invalid, hasFile           bool
+	outdated                   bool // the board had to see that it was sent back, or made from such a result
+	sentBack                   bool
+	uncertain                  bool // inputs came or went while it was made
+	item                       *tracedItem
+	begunAt, doneAt, removedAt int
 }
 
 func (f *fact) restsOn(test func(*fact) bool) bool {
@@ -137,7 +137,8 @@ func (o *lineageOracle) observe(byRetention bool) {
 		if b.Lease(it.key).GetPosted() {
 			continue
 		}
-		if delete(o.items, it.key); it.is("done") {
+		_, hadStep := o.stepsDone[path.Dir(it.key)+"/*"]
+		if delete(o.items, it.key); it.is("done") && (hadStep || b.Key(it.key) == nil) { // what was deleted before the first step never was an input
 			it.attempt.removedAt, o.removed = o.clock, append(o.removed, it.attempt)
 			o.checkRemoval(it, byRetention)
 		}
@@ -153,6 +154,11 @@ func (o *lineageOracle) newItem(l *boardpb.Lease) *tracedItem {
 	if e.Triggered {
 		if it.cause, it.causeRef = it.input.from[0], e.Cites[0]; it.cause.item != nil {
 			it.rootAt = it.cause.item.rootAt
+		}
+	}
+	for _, stage := range l.After {
+		if o.stepsDone[stage] == nil {
+			o.stepsDone[stage] = []*fact{}
 		}
 	}
 	o.items[l.Key], o.facts[state.EntryRef(e)] = it, it.input
@@ -171,7 +177,7 @@ func (o *lineageOracle) outdate(f *fact) {
 
 // isOfRun tells that no step which was done before this one was posted has seen a result.
 func (o *lineageOracle) isOfRun(step *tracedItem, f *fact) bool {
-	return !slices.ContainsFunc(o.stepsDone[step.lease.After[0]], func(earlier *fact) bool { return earlier.doneAt < step.postedAt && f.doneAt < earlier.doneAt })
+	return !slices.ContainsFunc(o.stepsDone[step.lease.After[0]], func(earlier *fact) bool { return earlier.doneAt < step.postedAt && f.doneAt < earlier.begunAt })
 }
 
 func (o *lineageOracle) checkRemoval(it *tracedItem, byRetention bool) {
@@ -196,7 +202,7 @@ func (o *lineageOracle) inputsOf(it *tracedItem) (inputs []*fact) {
 // checkGrant runs before the board's removals after that grant are observed.
 func (o *lineageOracle) checkGrant(got *boardpb.Result) {
 	it, gaps := o.items[got.Key], got.InputNotes.GetGaps()
-	it.attempt, it.grantedAt = &fact{item: it, from: append(o.inputsOf(it), it.input)}, o.clock
+	it.attempt, it.grantedAt = &fact{item: it, begunAt: o.clock, from: append(o.inputsOf(it), it.input)}, o.clock
 	it.attempt.outdated = it.cause != nil && it.cause.outdated || slices.ContainsFunc(it.attempt.from, func(f *fact) bool { return f.outdated })
 	if it.attempt.outdated {
 		o.seen["outdated input"]++

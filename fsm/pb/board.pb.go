@@ -11405,7 +11405,7 @@ type Lineage struct {
 	// It waits for this item, which feeds a pattern of its after through triggers. A pattern stands for the items that a trigger owes.
 	Feeder        string     `protobuf:"bytes,9,opt,name=feeder,proto3" json:"feeder,omitempty"`
 	SparedFor     string     `protobuf:"bytes,10,opt,name=spared_for,json=sparedFor,proto3" json:"spared_for,omitempty"`        // retention keeps it for the steps that have this entry in their after
-	EndedRev      uint64     `protobuf:"varint,11,opt,name=ended_rev,json=endedRev,proto3" json:"ended_rev,omitempty"`          // of its last ending, if an edit has changed its rev since
+	StatusRev     uint64     `protobuf:"varint,11,opt,name=status_rev,json=statusRev,proto3" json:"status_rev,omitempty"`       // of its ending or its grant, if an edit or a checkpoint has changed its rev since
 	Gaps          *InputGaps `protobuf:"bytes,12,opt,name=gaps,proto3" json:"gaps,omitempty"`                                   // of its latest attempt
 	OutdatedRev   uint64     `protobuf:"varint,13,opt,name=outdated_rev,json=outdatedRev,proto3" json:"outdated_rev,omitempty"` // at which gaps got its outdated_by
 	NoFeeder      bool       `protobuf:"varint,14,opt,name=no_feeder,json=noFeeder,proto3" json:"no_feeder,omitempty"`          // a whole search has found none, and nothing has happened since that could change this
@@ -11513,9 +11513,9 @@ func (x *Lineage) GetSparedFor() string {
 	return ""
 }
 
-func (x *Lineage) GetEndedRev() uint64 {
+func (x *Lineage) GetStatusRev() uint64 {
 	if x != nil {
-		return x.EndedRev
+		return x.StatusRev
 	}
 	return 0
 }
@@ -17746,7 +17746,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytes\x12'\n" +
 	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachments\x125\n" +
 	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineageB\v\n" +
-	"\t_priority\"\xdb\x03\n" +
+	"\t_priority\"\xdd\x03\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -17760,8 +17760,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06feeder\x18\t \x01(\tR\x06feeder\x12\x1d\n" +
 	"\n" +
 	"spared_for\x18\n" +
-	" \x01(\tR\tsparedFor\x12\x1b\n" +
-	"\tended_rev\x18\v \x01(\x04R\bendedRev\x121\n" +
+	" \x01(\tR\tsparedFor\x12\x1d\n" +
+	"\n" +
+	"status_rev\x18\v \x01(\x04R\tstatusRev\x121\n" +
 	"\x04gaps\x18\f \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12!\n" +
 	"\foutdated_rev\x18\r \x01(\x04R\voutdatedRev\x12\x1b\n" +
 	"\tno_feeder\x18\x0e \x01(\bR\bnoFeeder\"\x95\x01\n" +

@@ -46,13 +46,18 @@ func cameBack(old, l *boardpb.Lease) bool { return old.GetPosted() && !old.Pendi
 
 // updateLineage corrects the lineage of an item that is about to be staged.
 func (x *Txn) updateLineage(old, l *boardpb.Lease) {
+	if old.GetPosted() && l.Posted && old.Rev != l.Rev && old.Status() == l.Status() && x.AtLevel(Level5) &&
+		(!l.Pending() || isHeld(l) && len(l.Needs)+len(l.After) > 0) {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.StatusRev = lineage.StatusRev(old) })
+	}
 	if !hasLineage(l) || !x.AtLevel(Level5) {
 		return
 	}
-	if v := l.Lineage; v.GetFeeder() != "" && len(activeAfter(l)) == 0 {
+	if l.Lineage.GetFeeder() != "" && len(activeAfter(l)) == 0 {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeder = "" })
-	} else if (v.GetSparedFor() != "" || v.GetEndedRev() > 0) && old.Status() != l.Status() {
-		lineage.Change(l, func(v *boardpb.Lineage) { v.SparedFor, v.EndedRev = "", 0 })
+	}
+	if v := l.Lineage; (v.GetSparedFor() != "" || v.GetStatusRev() > 0) && old.Status() != l.Status() {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.SparedFor, v.StatusRev = "", 0 })
 	}
 	if len(l.After) > 0 && (cameBack(old, l) || !slices.Equal(old.GetAfter(), l.After)) {
 		if x.joinRuns(l); old.GetPosted() {

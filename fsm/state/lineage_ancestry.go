@@ -57,8 +57,8 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 		x.s.budget.Spend(3 * budget.Read)
 		if item.GetResultRef() != "" {
 			v.Refs = append(v.Refs, keyRef(splitRef(item.ResultRef)))
-			v.Incomplete = v.Incomplete || lineage.EndedRev(item) > l.Rev && lineage.OutdatedBy(l) != "" // it began with an earlier one
-		} else if sentBack := item.GetRetried(); sentBack.GetRev() > l.Rev && sentBack.ResultRef != "" {
+			v.Incomplete = v.Incomplete || lineage.StatusRev(item) > lineage.StatusRev(l) && lineage.OutdatedBy(l) != "" // it began with an earlier one
+		} else if sentBack := item.GetRetried(); sentBack.GetRev() > lineage.StatusRev(l) && sentBack.ResultRef != "" {
 			v.Refs = append(v.Refs, keyRef(splitRef(sentBack.ResultRef)))
 		}
 	}

@@ -128,7 +128,7 @@ func (x *Txn) keepFlags(l *boardpb.Lease, entry string) {
 	}
 	eachPair(&x.b.lineage.ancestry.byPattern.pairs, entry+"\x00", func(_, ref string) bool {
 		v, _ := lookup(x, ancestryTable, ref)
-		if len(invalid) > 0 && v.Rev > lineage.EndedRev(l) && !slices.ContainsFunc(v.Refs, func(ref string) bool { return x.Invalidation(ref) != nil }) {
+		if len(invalid) > 0 && v.Rev > lineage.StatusRev(l) && !slices.ContainsFunc(v.Refs, func(ref string) bool { return x.Invalidation(ref) != nil }) {
 			x.s.budget.Spend(budget.Change + 4*budget.Read*len(v.Refs))
 			v = proto.CloneOf(v)
 			v.Refs = append(v.Refs, invalid[0]) // one is enough for the flag

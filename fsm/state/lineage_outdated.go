@@ -28,7 +28,7 @@ func (x *Txn) outdate(l *boardpb.Lease) {
 		begin(walk.Head)
 	}
 	if ref := "kv:" + l.ResultRef; x.b.lineage.ancestry.naming.has(ref) {
-		x.outdateVersion(ref, lineage.EndedRev(l))
+		x.outdateVersion(ref, lineage.StatusRev(l))
 	}
 	x.firingsFor(l, x.outdateFiring)
 }

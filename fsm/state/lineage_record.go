@@ -17,7 +17,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	if v == nil {
 		return
 	}
-	for _, n := range [...]uint64{lineageTag, uint64(v.Event), v.CauseGeneration, v.RootPos, uint64(v.Depth), v.AfterPos, v.EndedRev, v.OutdatedRev} {
+	for _, n := range [...]uint64{lineageTag, uint64(v.Event), v.CauseGeneration, v.RootPos, uint64(v.Depth), v.AfterPos, v.StatusRev, v.OutdatedRev} {
 		e.u64(n)
 	}
 	for _, text := range [...]string{v.CauseItem, v.Chain, v.ParentPoster, v.Feeder, v.SparedFor} {
@@ -44,7 +44,7 @@ func (r *reader) lineage(l *boardpb.Lease) {
 		return
 	}
 	l.Lineage = &boardpb.Lineage{Event: boardpb.TriggerEvent(r.u64()), CauseGeneration: r.u64(), RootPos: r.u64(), Depth: r.u32(), AfterPos: r.u64(),
-		EndedRev: r.u64(), OutdatedRev: r.u64(), CauseItem: r.str(), Chain: r.str(), ParentPoster: r.str(), Feeder: r.str(), SparedFor: r.str(), NoFeeder: r.flag()}
+		StatusRev: r.u64(), OutdatedRev: r.u64(), CauseItem: r.str(), Chain: r.str(), ParentPoster: r.str(), Feeder: r.str(), SparedFor: r.str(), NoFeeder: r.flag()}
 	if r.flag() {
 		l.Lineage.Gaps = &boardpb.InputGaps{Gone: r.u64(), PerhapsGone: r.u64(), Parked: r.u64(), Feeders: r.u64(), OutdatedBy: r.str()}
 	}

@@ -182,17 +182,17 @@ func (x *Txn) beginRuns(l *boardpb.Lease) {
 	})
 }
 
-// endRuns runs when a held step is completed. Its rev is that of its grant, so it has seen the items up to there.
+// endRuns runs when a held step is completed. It has seen the items that were done by its grant.
 func (x *Txn) endRuns(step *boardpb.Lease) {
 	Patterns(step.After, func(entry string, _ uint32) {
 		if x.FollowerCount(entry) > 1 { // a parked step does not count, or one that is forgotten would join all later runs
 			return
 		}
 		v := x.editRuns(entry)
-		if v.SparesAfterRev = step.Rev; !v.Runs[len(v.Runs)-1].Begun {
+		if v.SparesAfterRev = lineage.StatusRev(step); !v.Runs[len(v.Runs)-1].Begun {
 			return
 		}
-		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: step.Rev})
+		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(step)})
 		if len(v.Runs) > maxRuns {
 			v.Runs[0].Gone, v.Runs[0].PerhapsGone = v.Runs[1].Gone, v.Runs[0].Gone+v.Runs[0].PerhapsGone+v.Runs[1].PerhapsGone
 			v.Runs = slices.Delete(v.Runs, 1, 2)
@@ -207,7 +207,7 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	}
 	x.eachRunsOf(l, func(entry string) {
 		v := x.editRuns(entry)
-		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.EndedRev(l) })].Gone++
+		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.StatusRev(l) })].Gone++
 		x.keepFlags(l, entry)
 	})
 }

@@ -23,7 +23,7 @@ type sparedItems struct {
 }
 
 func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
-	entry, at := l.Lineage.SparedFor, revKey(lineage.EndedRev(l), l.Key)
+	entry, at := l.Lineage.SparedFor, revKey(lineage.StatusRev(l), l.Key)
 	if sign > 0 {
 		b.lineage.spared.byEntry.add(entry, at)
 	} else {
@@ -68,7 +68,7 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 		}
 	}
 	for _, entry := range entries {
-		if x.b.wants(entry, lineage.EndedRev(l)) && !x.s.isCrowded(x.b, entry, 0) {
+		if x.b.wants(entry, lineage.StatusRev(l)) && !x.s.isCrowded(x.b, entry, 0) {
 			x.spareFor(l, entry)
 			return true
 		}

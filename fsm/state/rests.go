@@ -100,7 +100,7 @@ func (b *Board) walk(ref string, e *boardpb.Entry) walked {
 	for _, entry := range stored.GetPatterns() {
 		p, _ := ParsePattern(entry)
 		b.Today().ItemsOf(nil, lineage.Source{Link: lineage.After, Name: entry}, "", func(l *boardpb.Lease) bool {
-			if l.ResultRef != "" && lineage.EndedRev(l) < w.rev {
+			if l.ResultRef != "" && lineage.StatusRev(l) < w.rev {
 				w.below = append(w.below, keyRef(splitRef(l.ResultRef)))
 			} else if l.Retried.GetRev() > w.rev || l.EarlierAttempts > 0 && l.Rev > w.rev { // it may have had another result then
 				w.incomplete = true

@@ -94,7 +94,7 @@ func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) 
 // rev since, so below feature level 5 its earlier states decide.
 func (x *Txn) EndedBefore(key string, rev uint64) bool {
 	now, then := x.LeaseBefore(key), (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
-	if x.AtLevel(Level5) && lineage.EndedRev(now) < rev {
+	if x.AtLevel(Level5) && lineage.StatusRev(now) < rev {
 		return true
 	}
 	return then != nil && then.Generation == now.GetGeneration() && then.Status() == now.Status()

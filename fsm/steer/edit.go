@@ -8,7 +8,6 @@ import (
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // editor is one step of an edit.
@@ -97,9 +96,6 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	}
 	if op.Assignee != nil {
 		next.Assignee = *op.Assignee
-	}
-	if !l.Pending() && x.AtLevel(state.Level5) {
-		lineage.Change(next, func(v *boardpb.Lineage) { v.EndedRev = lineage.EndedRev(l) })
 	}
 	next.Rev = x.Rev()
 	x.PutLease(next)

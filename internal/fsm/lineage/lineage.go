@@ -91,8 +91,8 @@ func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
 // RootPos is the place in the order of posting of an item, or of the first one that has led to it through triggers.
 func RootPos(l *boardpb.Lease) uint64 { return cmp.Or(l.GetLineage().GetRootPos(), l.GetPostedPos()) }
 
-// EndedRev is the rev at which a done, parked or cancelled item ended.
-func EndedRev(l *boardpb.Lease) uint64 { return cmp.Or(l.Lineage.GetEndedRev(), l.Rev) }
+// StatusRev is the rev at which a done, parked or cancelled item ended, or a held one with needs or after was granted.
+func StatusRev(l *boardpb.Lease) uint64 { return cmp.Or(l.Lineage.GetStatusRev(), l.Rev) }
 
 // FeederCounts sorts the unfinished items that feed a pattern through triggers by whether a wait includes them.
 type FeederCounts struct{ Awaited, Later, Paused, Parked, Stuck uint64 }
