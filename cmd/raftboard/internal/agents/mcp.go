@@ -23,7 +23,7 @@ import (
 type mcpOptions struct{ toolsets, agent string }
 
 func (o *mcpOptions) declare(fs *pflag.FlagSet) {
-	fs.Var((*cli.CommaList)(&o.toolsets), "toolsets", "add these tools to the default ones: phases, supervisor, transcript, moderator, memory or all, with commas")
+	fs.Var((*cli.CommaList)(&o.toolsets), "toolsets", "add these `tools` to the default ones: phases, supervisor, transcript, moderator, memory or all, with commas")
 	fs.StringVar(&o.agent, "agent", "", "share one loop with all bridges, HTTP calls and hooks that use this name")
 }
 

@@ -12,7 +12,7 @@ import (
 type CommaList string
 
 func (l *CommaList) String() string { return string(*l) }
-func (l *CommaList) Type() string   { return "strings" }
+func (l *CommaList) Type() string   { return "stringArray" }
 
 func (l *CommaList) Set(text string) error {
 	if *l != "" && text != "" {

@@ -32,6 +32,9 @@ func describeCommand(cmd *cobra.Command) {
 	}
 	describeFlag := func(f *pflag.Flag) {
 		fmt.Printf("%s has the flag --%s of type %s\n", path, f.Name, f.Value.Type())
+		if f.Value.Type() == "stringArray" { // it takes any one text as a flag of that type does
+			fmt.Printf("%s has the flag --%s of type string\n", path, f.Name)
+		}
 		if f.Shorthand != "" {
 			fmt.Printf("%s takes -%s for --%s\n", path, f.Shorthand, f.Name)
 		}
