@@ -46,13 +46,7 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	}
 	r.Depth = origin.Depth
 	r.HasAttachments = x.HasAttachments() && jobMayGetFiles(x, l)
-	for _, key := range l.GetNeeds() {
-		one := &boardpb.Need{Key: key, Purged: true}
-		if need := x.Lease(key); state.IsPrerequisite(need, l) {
-			one.ResultRef, one.Purged = need.ResultRef, false
-		}
-		r.Needs = append(r.Needs, one)
-	}
+	r.Needs = x.DescribeNeeds(l)
 }
 
 // checkNotNeeded refuses to delete an item that unfinished items need. They could otherwise neither run

@@ -39,6 +39,7 @@ func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
 // gapsOf looks at the sources of an item as they are now.
 func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	gaps := &boardpb.InputGaps{}
+	x.needsOf, x.needs = l, slices.Grow([]*boardpb.Need(nil), len(l.Needs))
 	patterns := widestPatterns(l.After)
 	var counted map[string]bool // a key may be among both the needs and the after
 	for source := range lineage.Sources(l) {
@@ -51,6 +52,9 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 			outdated = x.afterGroup(source.Name).now().outdated > 0
 		default:
 			item := x.itemOf(l, source)
+			if source.Link == lineage.Needs {
+				x.needs = append(x.needs, describeNeed(source.Name, item))
+			}
 			outdated = isDone(item) && lineage.OutdatedBy(item) != ""
 			gone, parked := item == nil || x.lostResult(item), item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
 			if !gone && !parked || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
@@ -78,6 +82,22 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		gaps.Parked += uint64(x.afterGroup(p.text).now().parked)
 	}
 	return gaps
+}
+
+func describeNeed(key string, item *boardpb.Lease) *boardpb.Need {
+	return &boardpb.Need{Key: key, ResultRef: item.GetResultRef(), Purged: item == nil}
+}
+
+// DescribeNeeds lists the needs of an item, which may be nil, for its grant. A new grant has just read them for its gaps.
+func (x *Txn) DescribeNeeds(l *boardpb.Lease) (needs []*boardpb.Need) {
+	if l != nil && l == x.needsOf {
+		x.needsOf = nil
+		return x.needs
+	}
+	for _, key := range l.GetNeeds() {
+		needs = append(needs, describeNeed(key, x.itemOf(l, lineage.Source{Link: lineage.Needs, Name: key})))
+	}
+	return needs
 }
 
 // widestPatterns are the patterns of after that no other one covers.

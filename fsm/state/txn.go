@@ -26,9 +26,11 @@ type Txn struct {
 	matched int // so many of them have been compared with the triggers
 
 	unpacked   unpackedLeases
-	source     leasePeek  // see itemOf
-	shortPast  [2]*packed // room for storeLease
-	doneHeader packed     // the same
+	source     leasePeek       // see itemOf
+	needsOf    *boardpb.Lease  // the item whose gaps were looked at last
+	needs      []*boardpb.Need // and its needs then
+	shortPast  [2]*packed      // room for storeLease
+	doneHeader packed          // the same
 
 	rules    []*ruleIndex  // those that it changed, or counts for
 	groups   []*afterGroup // the same for entries of after
@@ -145,7 +147,7 @@ func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
 	x.changed, x.relinked, x.matched = 0, 0, 0
 	x.attaches, x.attachedBytes = false, 0
-	x.rechecked, x.newlyOwed = false, nil
+	x.rechecked, x.newlyOwed, x.needsOf, x.needs = false, nil, nil, nil
 	x.discardRules()
 	x.discardGroups()
 	x.newLinks.reset()
