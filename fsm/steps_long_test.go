@@ -67,7 +67,7 @@ func TestFollowUpsAllowForOtherWriters(t *testing.T) {
 		}
 		r.settle()
 	}
-	if len(met) != len(boardpb.FollowUp_Kind_name)-1 { // triggers have a walk of their own
+	if len(met) != len(boardpb.FollowUp_Kind_name)-2 { // the walk of pipelines has those of triggers and feeders
 		t.Errorf("the walks met only the follow-ups %v", met)
 	}
 }

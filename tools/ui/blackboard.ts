@@ -42,13 +42,13 @@ export function blackboardTests() {
   });
 
   test("Board: an open list marks a value that is invalidated, and a search names the words without a hit", async (t) => {
-    const { call } = await incidentBoard("marks");
+    const { call } = await incidentBoard("zebra");
     await call("append/facts/zebra", '"stripes"');
-    const page = await open(t, "marks/items?pattern=facts/zebra");
+    const page = await open(t, "zebra/items?pattern=facts/zebra");
     await see(page, "stripes");
     await call("invalidate", '{"ref":"facts/zebra@1"}');
     await see(page.locator(".preview"), "invalidated");
-    await go(page, "marks/board?text=stripes+giraffe");
+    await go(page, "zebra/board?text=stripes+giraffe");
     await see(page, "These words matched nothing: giraffe.");
   });
 
