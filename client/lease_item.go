@@ -43,8 +43,8 @@ func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, err
 // Needs lists the items that this one needed, each with the reference of its result.
 func (l *Lease) Needs() []*boardpb.Need { return l.claimed.GetNeeds() }
 
-// InputNotes tells which of the values that the work starts from were invalidated, or rest on invalidated ones: the input,
-// earlier work on the item, and the results of its prerequisites. It is nil if all is well, and below feature level 5.
+// InputNotes tells how many of the work's inputs are gone or parked, and which are outdated or invalidated. It covers the item's
+// input, earlier work on the item, and the results of its prerequisites. It is nil if all is well, and below feature level 5.
 func (l *Lease) InputNotes() *boardpb.InputNotes { return l.claimed.GetInputNotes() }
 
 // Retried tells who sent the item back, with which note, and what its earlier result was. It is nil
