@@ -19,7 +19,7 @@ var (
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
 		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
-		check: checkQueueSet, recall: recallTally, reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
+		usesLevel5: setsLevel5Rule, check: checkQueueSet, recall: recallTally, reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
 )
 
 // itemsOp describes an operation on a selection of items.
@@ -107,11 +107,15 @@ func checkEdit(o *boardpb.EditItems) *boardpb.Result {
 			Assignee: o.GetAssignee()}))
 }
 
+func setsLevel5Rule(o *boardpb.QueueSet) bool {
+	return o != nil && (o.Fair != nil || len(o.Budgets) > 0)
+}
+
 func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 	switch _, r := parsePattern("pattern", o.Pattern); {
 	case r != nil:
 		return r
-	case o.Paused == nil && o.MaxRunning == nil && o.Rate == nil && o.Open == nil:
+	case o.Paused == nil && o.MaxRunning == nil && o.Rate == nil && o.Open == nil && !setsLevel5Rule(o):
 		return bad("rule", "name a change: paused, max_running, rate or open")
 	case o.Rate.GetCount() > state.MaxRate:
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)

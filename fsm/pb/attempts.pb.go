@@ -418,6 +418,7 @@ type AttemptLog struct {
 	SharesKey        string                 `protobuf:"bytes,17,opt,name=shares_key,json=sharesKey,proto3" json:"shares_key,omitempty"`
 	SharesGeneration uint64                 `protobuf:"varint,18,opt,name=shares_generation,json=sharesGeneration,proto3" json:"shares_generation,omitempty"`
 	Rejected         bool                   `protobuf:"varint,19,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	Unlisted         *UnlistedAttempt       `protobuf:"bytes,20,opt,name=unlisted,proto3" json:"unlisted,omitempty"` // feature level 5
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -585,6 +586,75 @@ func (x *AttemptLog) GetRejected() bool {
 	return false
 }
 
+func (x *AttemptLog) GetUnlisted() *UnlistedAttempt {
+	if x != nil {
+		return x.Unlisted
+	}
+	return nil
+}
+
+// UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
+// It is kept as long as a log is, but not for a completed attempt that has sent its last report.
+type UnlistedAttempt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	Counts        []*Count               `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"` // its totals so far
+	Completed     bool                   `protobuf:"varint,3,opt,name=completed,proto3" json:"completed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlistedAttempt) Reset() {
+	*x = UnlistedAttempt{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlistedAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlistedAttempt) ProtoMessage() {}
+
+func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlistedAttempt.ProtoReflect.Descriptor instead.
+func (*UnlistedAttempt) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UnlistedAttempt) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *UnlistedAttempt) GetCounts() []*Count {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *UnlistedAttempt) GetCompleted() bool {
+	if x != nil {
+		return x.Completed
+	}
+	return false
+}
+
 // ItemCounts are the counts of all attempts at an item. They stay as long as the item does.
 type ItemCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -597,7 +667,7 @@ type ItemCounts struct {
 
 func (x *ItemCounts) Reset() {
 	*x = ItemCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -609,7 +679,7 @@ func (x *ItemCounts) String() string {
 func (*ItemCounts) ProtoMessage() {}
 
 func (x *ItemCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -622,7 +692,7 @@ func (x *ItemCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCounts.ProtoReflect.Descriptor instead.
 func (*ItemCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ItemCounts) GetKey() string {
@@ -656,7 +726,7 @@ type AttemptCounts struct {
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +738,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +751,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -719,7 +789,7 @@ type FailureStreak struct {
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +801,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +814,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -869,7 +939,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejectedB\v\n" +
 	"\t_progress\"G\n" +
 	"\x06Report\x12=\n" +
-	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\x8c\x05\n" +
+	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xcd\x05\n" +
 	"\n" +
 	"AttemptLog\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -895,7 +965,12 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\n" +
 	"shares_key\x18\x11 \x01(\tR\tsharesKey\x12+\n" +
 	"\x11shares_generation\x18\x12 \x01(\x04R\x10sharesGeneration\x12\x1a\n" +
-	"\brejected\x18\x13 \x01(\bR\brejected\"s\n" +
+	"\brejected\x18\x13 \x01(\bR\brejected\x12?\n" +
+	"\bunlisted\x18\x14 \x01(\v2#.raftboard.board.v1.UnlistedAttemptR\bunlisted\"x\n" +
+	"\x0fUnlistedAttempt\x12\x14\n" +
+	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
+	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +
+	"\tcompleted\x18\x03 \x01(\bR\tcompleted\"s\n" +
 	"\n" +
 	"ItemCounts\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -933,17 +1008,18 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_attempts_proto_rawDescData
 }
 
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_fsm_pb_attempts_proto_goTypes = []any{
-	(*Process)(nil),       // 0: raftboard.board.v1.Process
-	(*Output)(nil),        // 1: raftboard.board.v1.Output
-	(*Count)(nil),         // 2: raftboard.board.v1.Count
-	(*AttemptReport)(nil), // 3: raftboard.board.v1.AttemptReport
-	(*Report)(nil),        // 4: raftboard.board.v1.Report
-	(*AttemptLog)(nil),    // 5: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),    // 6: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil), // 7: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil), // 8: raftboard.board.v1.FailureStreak
+	(*Process)(nil),         // 0: raftboard.board.v1.Process
+	(*Output)(nil),          // 1: raftboard.board.v1.Output
+	(*Count)(nil),           // 2: raftboard.board.v1.Count
+	(*AttemptReport)(nil),   // 3: raftboard.board.v1.AttemptReport
+	(*Report)(nil),          // 4: raftboard.board.v1.Report
+	(*AttemptLog)(nil),      // 5: raftboard.board.v1.AttemptLog
+	(*UnlistedAttempt)(nil), // 6: raftboard.board.v1.UnlistedAttempt
+	(*ItemCounts)(nil),      // 7: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 8: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 9: raftboard.board.v1.FailureStreak
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	1, // 0: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
@@ -951,12 +1027,14 @@ var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	3, // 2: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
 	0, // 3: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
 	1, // 4: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
-	7, // 5: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	6, // 5: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
+	2, // 6: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
+	8, // 7: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attempts_proto_init() }
@@ -972,7 +1050,7 @@ func file_fsm_pb_attempts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

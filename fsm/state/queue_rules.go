@@ -29,13 +29,16 @@ func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 		e.i64(g.TMs)
 		e.u64(uint64(g.Count))
 	}
+	if v.Fair || len(v.Budgets) > 0 { // older records keep their digests
+		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets}, nil)
+	}
 	return e.sum()
 }
 
-// CloneRule shares the rate and the grants, which nobody changes in place.
+// CloneRule shares the rate, the grants and the budgets, which nobody changes in place.
 func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 	return &boardpb.QueueRule{Pattern: r.Pattern, Paused: r.Paused, MaxRunning: r.MaxRunning, Rate: r.Rate, Open: r.Open,
-		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants}
+		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants, Fair: r.Fair, Budgets: r.Budgets}
 }
 
 // ruleIndex is what a board derives for one rule.
@@ -195,7 +198,7 @@ func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	if index := x.b.rules.get(p); index != nil {
 		x.touchRule(index)
 	}
-	if r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing {
+	if r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing || r.Fair || len(r.Budgets) > 0 {
 		ruleTable.put(x, r.Pattern, r, false)
 	} else if x.Rule(r.Pattern) != nil {
 		ruleTable.put(x, r.Pattern, nil, true)

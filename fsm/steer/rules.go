@@ -70,6 +70,10 @@ func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []stri
 		}
 		say(rate.Count > 0, "rate "+board.RateText(rate), "no rate limit")
 	}
+	if op.Fair != nil && *op.Fair != rule.Fair {
+		rule.Fair = *op.Fair
+		say(rule.Fair, "fair turns", "no fair turns")
+	}
 	if op.Open != nil && *op.Open != rule.Open {
 		rule.Open, rule.Finishing = *op.Open, !*op.Open
 		say(rule.Open, "opened", "finished")

@@ -2011,7 +2011,7 @@ type RuleRow struct {
 	Counts        *pb.NamespaceCounts    `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"` // of its own pattern; only a RulesAnswer has them
 	Running       uint32                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
 	RecentGrants  uint32                 `protobuf:"varint,4,opt,name=recent_grants,json=recentGrants,proto3" json:"recent_grants,omitempty"` // those that count against its rate
-	HoldsBack     string                 `protobuf:"bytes,5,opt,name=holds_back,json=holdsBack,proto3" json:"holds_back,omitempty"`           // why it allows no grant now: paused, running_limit or rate_limit; "": it allows one
+	HoldsBack     string                 `protobuf:"bytes,5,opt,name=holds_back,json=holdsBack,proto3" json:"holds_back,omitempty"`           // why it allows no grant now: paused, running_limit, rate_limit, budget or budget_reserved; "": it allows one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

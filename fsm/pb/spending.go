@@ -1,0 +1,40 @@
+package boardpb
+
+import "math"
+
+// Why a budget holds items back, in Result.Field.
+const (
+	FieldBudget         = "budget"          // it is spent
+	FieldBudgetReserved = "budget_reserved" // the running items are expected to spend the rest
+)
+
+// MaxBudgets is how many budgets a queue rule can have.
+const MaxBudgets = 8
+
+// Sum is what counts against the budget now.
+func (s *Spending) Sum() float64 {
+	var units, nanos float64
+	for _, part := range s.GetSpent() {
+		units, nanos = units+float64(part.Units), nanos+float64(part.Nanos)
+	}
+	if all := math.FMA(units, 1e9, nanos); all < 1<<53 {
+		return all / 1e9 // it rounds only once, so it gives the number that the decimals spell
+	}
+	return units + nanos/1e9
+}
+
+// IsSpent tells whether the sum has reached the limit.
+func (s *Spending) IsSpent() bool { return s.Sum() >= s.GetBudget().GetLimit() }
+
+// Reserved is what so many running attempts will still spend, if each costs as much as recent ones did on average.
+func (s *Spending) Reserved(running int) float64 {
+	if s.GetEnded() == 0 {
+		return 0
+	}
+	return max(0, s.EndedCost*float64(running)/float64(s.Ended)-s.RunningCost)
+}
+
+// Stops tells whether the budget is spent, and time will not change that.
+func (s *Spending) Stops() bool {
+	return s.IsSpent() && (s.GetBudget().GetPerMs() == 0 || s.Budget.GetLimit() == 0)
+}
