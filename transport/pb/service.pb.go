@@ -6809,6 +6809,7 @@ type ItemResult struct {
 	InputAttachments []*pb.Attachment       `protobuf:"bytes,19,rep,name=input_attachments,json=inputAttachments,proto3" json:"input_attachments,omitempty"`
 	InputRef         string                 `protobuf:"bytes,20,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // with input_attachments: key@version
 	Gaps             *pb.InputGaps          `protobuf:"bytes,32,opt,name=gaps,proto3" json:"gaps,omitempty"`
+	Sums             []*pb.Count            `protobuf:"bytes,40,rep,name=sums,proto3" json:"sums,omitempty"` // of all its attempts, by name
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7000,6 +7001,13 @@ func (x *ItemResult) GetInputRef() string {
 func (x *ItemResult) GetGaps() *pb.InputGaps {
 	if x != nil {
 		return x.Gaps
+	}
+	return nil
+}
+
+func (x *ItemResult) GetSums() []*pb.Count {
+	if x != nil {
+		return x.Sums
 	}
 	return nil
 }
@@ -13728,7 +13736,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xf5\x06\n" +
+	"incomplete\"\xa4\a\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -13764,7 +13772,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vattachments\x18\x12 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12K\n" +
 	"\x11input_attachments\x18\x13 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\x10inputAttachments\x12\x1b\n" +
 	"\tinput_ref\x18\x14 \x01(\tR\binputRef\x121\n" +
-	"\x04gaps\x18  \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\"\x96\x01\n" +
+	"\x04gaps\x18  \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12-\n" +
+	"\x04sums\x18( \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -14768,161 +14777,162 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	217, // 168: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
 	217, // 169: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
 	218, // 170: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	219, // 171: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	220, // 172: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	182, // 173: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	221, // 174: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	76,  // 175: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	222, // 176: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	182, // 177: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	219, // 178: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	223, // 179: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	78,  // 180: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	77,  // 181: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	224, // 182: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	212, // 183: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	225, // 184: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 185: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	210, // 186: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	210, // 187: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	184, // 188: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	184, // 189: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	79,  // 190: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	82,  // 191: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	226, // 192: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	184, // 193: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	210, // 194: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	184, // 195: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	86,  // 196: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	95,  // 197: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	210, // 198: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	227, // 199: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	228, // 200: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	229, // 201: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	230, // 202: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	87,  // 203: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	231, // 204: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	95,  // 205: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	94,  // 206: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	214, // 207: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	216, // 208: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	215, // 209: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	224, // 210: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	232, // 211: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	233, // 212: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	211, // 213: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 214: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 215: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	98,  // 216: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	97,  // 217: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 218: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 219: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	100, // 220: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	99,  // 221: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	3,   // 222: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	180, // 223: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	105, // 224: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	210, // 225: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	106, // 226: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	107, // 227: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	109, // 228: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	157, // 229: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	184, // 230: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	101, // 231: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	102, // 232: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	108, // 233: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	219, // 234: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	210, // 235: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	184, // 236: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	112, // 237: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	113, // 238: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	114, // 239: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	234, // 240: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	226, // 241: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	118, // 242: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 243: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	82,  // 244: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	117, // 245: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 246: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	120, // 247: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	119, // 248: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	235, // 249: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	118, // 250: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 251: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	117, // 252: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 253: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	236, // 254: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	237, // 255: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	236, // 256: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 257: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	236, // 258: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 259: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	236, // 260: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	139, // 261: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	236, // 262: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	236, // 263: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 264: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	236, // 265: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	156, // 266: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	146, // 267: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	157, // 268: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 269: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	147, // 270: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	157, // 271: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	118, // 272: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	97,  // 273: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 274: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 275: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	101, // 276: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	103, // 277: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	110, // 278: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	115, // 279: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	121, // 280: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	123, // 281: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	125, // 282: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	127, // 283: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	129, // 284: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	131, // 285: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	133, // 286: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	135, // 287: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	137, // 288: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	140, // 289: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	142, // 290: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	144, // 291: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	146, // 292: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	148, // 293: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	150, // 294: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	154, // 295: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	152, // 296: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	99,  // 297: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 298: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 299: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	102, // 300: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	104, // 301: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	111, // 302: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	116, // 303: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	122, // 304: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	124, // 305: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	126, // 306: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	128, // 307: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	130, // 308: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	132, // 309: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	134, // 310: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	136, // 311: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	138, // 312: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	141, // 313: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	143, // 314: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	145, // 315: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	147, // 316: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	149, // 317: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	151, // 318: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	155, // 319: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	153, // 320: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	297, // [297:321] is the sub-list for method output_type
-	273, // [273:297] is the sub-list for method input_type
-	273, // [273:273] is the sub-list for extension type_name
-	273, // [273:273] is the sub-list for extension extendee
-	0,   // [0:273] is the sub-list for field type_name
+	216, // 171: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	219, // 172: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	220, // 173: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	182, // 174: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	221, // 175: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	76,  // 176: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	222, // 177: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	182, // 178: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	219, // 179: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	223, // 180: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	78,  // 181: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	77,  // 182: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	224, // 183: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	212, // 184: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	225, // 185: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 186: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	210, // 187: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	210, // 188: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	184, // 189: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	184, // 190: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	79,  // 191: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	82,  // 192: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	226, // 193: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	184, // 194: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	210, // 195: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	184, // 196: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	86,  // 197: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	95,  // 198: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	210, // 199: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	227, // 200: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	228, // 201: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	229, // 202: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	230, // 203: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	87,  // 204: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	231, // 205: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	95,  // 206: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	94,  // 207: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	214, // 208: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	216, // 209: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	215, // 210: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	224, // 211: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	232, // 212: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	233, // 213: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	211, // 214: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 215: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 216: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	98,  // 217: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	97,  // 218: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 219: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 220: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	100, // 221: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	99,  // 222: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	3,   // 223: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	180, // 224: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	105, // 225: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	210, // 226: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	106, // 227: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	107, // 228: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	109, // 229: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	157, // 230: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	184, // 231: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	101, // 232: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	102, // 233: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	108, // 234: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	219, // 235: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	210, // 236: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	184, // 237: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	112, // 238: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	113, // 239: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	114, // 240: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	234, // 241: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	226, // 242: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	118, // 243: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 244: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	82,  // 245: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	117, // 246: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 247: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	120, // 248: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	119, // 249: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	235, // 250: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	118, // 251: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 252: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	117, // 253: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 254: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	236, // 255: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	237, // 256: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	236, // 257: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 258: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	236, // 259: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 260: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	236, // 261: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	139, // 262: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	236, // 263: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	236, // 264: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 265: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	236, // 266: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	156, // 267: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	146, // 268: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	157, // 269: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 270: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	147, // 271: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	157, // 272: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	118, // 273: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	97,  // 274: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 275: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 276: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	101, // 277: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	103, // 278: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	110, // 279: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	115, // 280: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	121, // 281: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	123, // 282: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	125, // 283: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	127, // 284: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	129, // 285: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	131, // 286: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	133, // 287: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	135, // 288: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	137, // 289: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	140, // 290: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	142, // 291: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	144, // 292: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	146, // 293: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	148, // 294: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	150, // 295: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	154, // 296: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	152, // 297: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	99,  // 298: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 299: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 300: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	102, // 301: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	104, // 302: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	111, // 303: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	116, // 304: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	122, // 305: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	124, // 306: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	126, // 307: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	128, // 308: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	130, // 309: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	132, // 310: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	134, // 311: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	136, // 312: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	138, // 313: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	141, // 314: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	143, // 315: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	145, // 316: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	147, // 317: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	149, // 318: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	151, // 319: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	155, // 320: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	153, // 321: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	298, // [298:322] is the sub-list for method output_type
+	274, // [274:298] is the sub-list for method input_type
+	274, // [274:274] is the sub-list for extension type_name
+	274, // [274:274] is the sub-list for extension extendee
+	0,   // [0:274] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
