@@ -97,12 +97,12 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":             {},
 		"fsm/pb":                   {},
-		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/attachname", "internal/fsm/lineage"},
+		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage"},
 		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/format/marktext"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/steer":                {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts", "internal/fsm/lineage"},
-		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
+		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts"},
@@ -152,6 +152,7 @@ func mayImport() map[string][]string {
 		"internal/fsm/lineage":         {"fsm/pb"},
 		"internal/format/marktext":     {"fsm/pb"},
 		"internal/fsm/leaseinfo":       {"fsm/pb"},
+		"internal/fsm/dayhistory":      {"fsm/pb"},
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 

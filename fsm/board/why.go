@@ -105,7 +105,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			label = ", label " + fmt.Sprintf("%+q", text)
 		}
 		rows = append(rows, WhyRow{What: "held", Who: l.Owner, Since: l.AcquiredWallMs, EndsIn: max(1, l.ExpiresTMs-b.T()),
-			About:   fmt.Sprintf("generation %d, attempt %d, loop %s%s", l.Generation, l.Attempts, l.Loop, label),
+			About:   fmt.Sprintf("generation %d, attempt %d, loop %s%s", l.Generation, cmp.Or(attemptSinceReopening(l), l.Attempts), l.Loop, label),
 			Wording: hint.New("{force-release $key}", key)}.WithGrace(b, l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/dayhistory"
 )
 
 const pointsDefault, pointsMax = 120, 1000
@@ -24,6 +25,7 @@ type Point struct {
 }
 
 // ActivityOf cuts a window into steps. They end at multiples of their length, so a plot keeps its shape between two reads.
+// If the events do not cover the window, steps of whole minutes come from the board's history of the day.
 func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, nowMs int64) (Activity, *boardpb.Result) {
 	items, r := selectItems(b, pattern)
 	if r != nil {
@@ -35,16 +37,12 @@ func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, n
 	}
 	steps := int64(bounded(points, pointsDefault, pointsMax))
 	out := Activity{Window: w, StepMs: (w.NowMs - w.FromMs + steps - 1) / steps}
-	d := newDepth(b, countItems(b, items.pattern))
-	out.Points = []Point{d.point(w.NowMs)}
-	out.walk(b, func(ev *boardpb.Event) bool {
-		if items.pattern.Match(ev.Key) {
-			out.stepAt(ev.WallMs, d).count(ev.Kind)
-			d.undo(ev)
+	day, now := out, countItems(b, items.pattern)
+	if out.readEvents(items, newDepth(b, now)); out.Truncated && out.StepMs%dayhistory.MinuteMs == 0 {
+		if day.readDay(items, newDepth(b, now)); day.Points != nil && day.FromMs < out.FromMs {
+			out = day
 		}
-		return true
-	})
-	out.stepAt(out.FromMs+1, d)
+	}
 	slices.Reverse(out.Points)
 	start := out.FromMs
 	for i := range out.Points {
@@ -52,6 +50,21 @@ func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, n
 		p.SpanMs, start = p.WallMs-start, p.WallMs
 	}
 	return out, nil
+}
+
+// readEvents finds the points in the feed, newest first.
+func (a *Activity) readEvents(items selection, d *depth) {
+	a.Points = []Point{d.point(a.NowMs)}
+	a.walk(items.b, func(ev *boardpb.Event) bool {
+		if items.pattern.Match(ev.Key) {
+			var row dayhistory.Row
+			row[dayhistory.ColumnOf(ev.Kind)] = 1
+			a.stepAt(ev.WallMs, d).add(row)
+			d.undo(ev)
+		}
+		return true
+	})
+	a.stepAt(a.FromMs+1, d)
 }
 
 // stepAt adds older steps until one contains the time. If a clock was set back, an event counts in the step that is open.
@@ -66,17 +79,10 @@ func (a *Activity) stepAt(wallMs int64, d *depth) *Point {
 	}
 }
 
-func (p *Point) count(kind boardpb.Kind) {
-	switch kind {
-	case boardpb.Kind_KIND_POST:
-		p.Posted++
-	case boardpb.Kind_KIND_COMPLETE:
-		p.Done++
-	case boardpb.Kind_KIND_FAIL, boardpb.Kind_KIND_LEASE_EXPIRED:
-		p.Failed++
-	case boardpb.Kind_KIND_PARK:
-		p.Parked++
-	case boardpb.Kind_KIND_CANCEL:
-		p.Cancelled++
-	}
+func (p *Point) add(row dayhistory.Row) {
+	p.Posted += uint64(row[dayhistory.Posted])
+	p.Done += uint64(row[dayhistory.Done])
+	p.Failed += uint64(row[dayhistory.Failed])
+	p.Parked += uint64(row[dayhistory.Parked])
+	p.Cancelled += uint64(row[dayhistory.Cancelled])
 }

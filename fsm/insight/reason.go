@@ -77,8 +77,9 @@ func (t *template) addLine(line, key string) {
 		n := wordLength(line)
 		switch {
 		case n == 0:
-			n = 1
-			*t = append(*t, max(line[0], ' '))
+			if n = 1; !strings.HasPrefix(line, "  ") { // numbers are often padded
+				*t = append(*t, max(line[0], ' '))
+			}
 		case beginsWithKey(line, key):
 			n, before = len(key), ""
 			*t = append(*t, keyMarker)
@@ -116,9 +117,9 @@ func (t *template) addWord(word, before, after string) {
 	switch {
 	case namesError(word), isStatus(word, before, after):
 		*t = append(*t, word...)
-	case isID(word):
+	case isID(word), len(word) >= 8 && namesID(before) && (strings.ContainsAny(word, "0123456789") || strings.ToLower(word[1:]) != word[1:]):
 		*t = append(*t, idMarker)
-	case isDigit(word[0]): // with its unit, as in 1m30s
+	case isDigit(word[0]), isOfDate(word, before, after): // a number with its unit, as in 1m30s
 		*t = append(*t, numberMarker)
 	default:
 		for i := range len(word) {
@@ -129,6 +130,21 @@ func (t *template) addWord(word, before, after string) {
 			}
 		}
 	}
+}
+
+// namesID tells the words after which providers put the id of a request, which may have any form.
+func namesID(word string) bool {
+	last := word[strings.LastIndexAny(word, "_-")+1:]
+	return strings.EqualFold(last, "id") || strings.EqualFold(last, "ray") || strings.HasSuffix(word, "Id") || strings.HasSuffix(word, "ID")
+}
+
+// isOfDate tells the words of a date, which change when an outage lasts past noon or midnight.
+func isOfDate(word, before, after string) bool {
+	switch word {
+	case "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "AM", "PM":
+		return before != "" && isDigit(before[0]) || strings.ContainsAny(after[:min(len(after), len(", Jan  1"))], "0123456789")
+	}
+	return false
 }
 
 // isStatus tells an exit code or an HTTP status by the words around it. Those tell failures apart.
@@ -166,7 +182,7 @@ func isID(word string) bool {
 	if len(tail) == len(word) {
 		return len(tail) >= 12 && hasDigit(tail)
 	}
-	return len(tail) >= 20 || len(tail) >= 6 && hasDigit(tail)
+	return len(tail) >= 20 || len(tail) >= 6 && (hasDigit(tail) || strings.HasPrefix(word, "req_") && strings.ToLower(tail) != tail)
 }
 
 func consistsOf(text string, is func(byte) bool) bool {

@@ -49,6 +49,27 @@ func TestAnIdOfDigitsAloneStaysInItsGroup(t *testing.T) {
 	}
 }
 
+func TestTheReasonsOfOneOutageMakeOneGroup(t *testing.T) {
+	for _, c := range []struct {
+		one, other string
+		same       bool
+	}{
+		{"HTTP 503, retry after Thu, 31 Dec 2026 23:59:00 GMT", "HTTP 503, retry after Fri, 01 Jan 2027 00:04:00 GMT", true},
+		{"Thu Dec 31 11:59:00 PM UTC 2026: HTTP 503", "Fri Jan  1 12:04:00 AM UTC 2027: HTTP 503", true},
+		{"HTTP 503 (req_8fKq2LmZx0Pw)", "HTTP 503 (req_hfKqzLmZxaPw)", true},
+		{"HTTP 503, cf-ray: a81f2c3d4e5f6a7b-FRA", "HTTP 503, cf-ray: b9ff0c1d22aa6e01-IAD", true},
+		{`{"code":503,"requestId":"Kq2LmZx0"}`, `{"code":503,"requestId":"pWzRtyUa"}`, true},
+		{"the id contains a slash", "the id requires a slash", false},
+		{"no data for May", "no data for Sun", false},
+	} {
+		var one, other template
+		one.fill(c.one, "claims/a")
+		if other.fill(c.other, "claims/b"); (one.id() == other.id()) != c.same {
+			t.Errorf("got %q and %q", one.String(), other.String())
+		}
+	}
+}
+
 func FuzzATemplateIsOneLineOfText(f *testing.F) {
 	f.Add("the command ended with 1: a | é-1.2\n0x", "claims/a-1")
 	f.Fuzz(func(t *testing.T, reason, key string) {

@@ -1390,7 +1390,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -13517,6 +13517,7 @@ type Usage struct {
 	FenceRejections uint64                 `protobuf:"varint,6,opt,name=fence_rejections,json=fenceRejections,proto3" json:"fence_rejections,omitempty"`
 	Work            []uint64               `protobuf:"varint,7,rep,packed,name=work,proto3" json:"work,omitempty"` // completions by time from claim to complete: counts of fixed buckets
 	Backlogs        []*Backlog             `protobuf:"bytes,8,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // in the record without a pattern: lists, oldest first; offset is how far each one got
+	Day             *DaySeries             `protobuf:"bytes,9,opt,name=day,proto3" json:"day,omitempty"`           // in a record of its own, whose pattern is the name of the series (feature level 5)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -13607,6 +13608,98 @@ func (x *Usage) GetBacklogs() []*Backlog {
 	return nil
 }
 
+func (x *Usage) GetDay() *DaySeries {
+	if x != nil {
+		return x.Day
+	}
+	return nil
+}
+
+// DaySeries counts, minute by minute, what happened to some items in the last day. internal/fsm/dayhistory describes its rows.
+type DaySeries struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                               // it matches all of these items
+	SinceWallMs   int64                  `protobuf:"varint,2,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when it began to count
+	BeganWallMs   int64                  `protobuf:"varint,3,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"` // of the first grant
+	EndedWallMs   int64                  `protobuf:"varint,4,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"` // when an item last ended
+	Newest        []int64                `protobuf:"varint,5,rep,packed,name=newest,proto3" json:"newest,omitempty"`                         // the row of the newest minute
+	Earlier       []byte                 `protobuf:"bytes,6,opt,name=earlier,proto3" json:"earlier,omitempty"`                               // the other rows; they stand alone in a second record, which changes once a minute
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DaySeries) Reset() {
+	*x = DaySeries{}
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DaySeries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DaySeries) ProtoMessage() {}
+
+func (x *DaySeries) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
+func (*DaySeries) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+}
+
+func (x *DaySeries) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *DaySeries) GetSinceWallMs() int64 {
+	if x != nil {
+		return x.SinceWallMs
+	}
+	return 0
+}
+
+func (x *DaySeries) GetBeganWallMs() int64 {
+	if x != nil {
+		return x.BeganWallMs
+	}
+	return 0
+}
+
+func (x *DaySeries) GetEndedWallMs() int64 {
+	if x != nil {
+		return x.EndedWallMs
+	}
+	return 0
+}
+
+func (x *DaySeries) GetNewest() []int64 {
+	if x != nil {
+		return x.Newest
+	}
+	return nil
+}
+
+func (x *DaySeries) GetEarlier() []byte {
+	if x != nil {
+		return x.Earlier
+	}
+	return nil
+}
+
 // Removed counts the items that purge and keep_done have removed from a board (feature level 3).
 type Removed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13619,7 +13712,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13631,7 +13724,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13644,7 +13737,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -13679,7 +13772,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13691,7 +13784,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13704,7 +13797,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -13738,7 +13831,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13750,7 +13843,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13763,7 +13856,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -13839,7 +13932,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13851,7 +13944,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13864,7 +13957,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -13980,7 +14073,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13992,7 +14085,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14005,7 +14098,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Steered) GetId() string {
@@ -14069,7 +14162,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14081,7 +14174,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14094,7 +14187,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -14252,7 +14345,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14264,7 +14357,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14277,7 +14370,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -14825,7 +14918,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14837,7 +14930,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14850,7 +14943,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -14991,7 +15084,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15003,7 +15096,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15016,7 +15109,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Need) GetKey() string {
@@ -15051,7 +15144,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15063,7 +15156,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15076,7 +15169,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -15114,7 +15207,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15126,7 +15219,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15139,7 +15232,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -15216,7 +15309,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15228,7 +15321,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15241,7 +15334,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *BoardHead) GetName() string {
@@ -15470,7 +15563,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15482,7 +15575,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15495,7 +15588,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Execution) GetId() string {
@@ -15560,7 +15653,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15572,7 +15665,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15585,7 +15678,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -15644,7 +15737,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15656,7 +15749,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15669,7 +15762,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -15818,7 +15911,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15830,7 +15923,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15843,7 +15936,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -15885,7 +15978,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15897,7 +15990,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15910,7 +16003,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -15938,7 +16031,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15950,7 +16043,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15963,7 +16056,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -16047,7 +16140,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16059,7 +16152,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16072,7 +16165,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -16819,7 +16912,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16831,7 +16924,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16844,7 +16937,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Job) GetId() uint64 {
@@ -16888,7 +16981,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16900,7 +16993,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16913,7 +17006,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Floor) GetKey() string {
@@ -16948,7 +17041,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16960,7 +17053,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16973,7 +17066,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -17002,7 +17095,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17014,7 +17107,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17027,7 +17120,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -18253,7 +18346,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"crossReads\x12#\n" +
 	"\rreads_dropped\x18\x0f \x01(\x04R\freadsDropped\x12%\n" +
 	"\x0ereads_unpaired\x18\x10 \x01(\x04R\rreadsUnpaired\x12\x14\n" +
-	"\x05parks\x18\x11 \x01(\x04R\x05parks\"\x85\x02\n" +
+	"\x05parks\x18\x11 \x01(\x04R\x05parks\"\xb6\x02\n" +
 	"\x05Usage\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1c\n" +
 	"\tconflicts\x18\x02 \x01(\x04R\tconflicts\x12\x1a\n" +
@@ -18262,7 +18355,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05heard\x18\x05 \x01(\x04R\x05heard\x12)\n" +
 	"\x10fence_rejections\x18\x06 \x01(\x04R\x0ffenceRejections\x12\x12\n" +
 	"\x04work\x18\a \x03(\x04R\x04work\x127\n" +
-	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"\x95\x01\n" +
+	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\x12/\n" +
+	"\x03day\x18\t \x01(\v2\x1d.raftboard.board.v1.DaySeriesR\x03day\"\xc3\x01\n" +
+	"\tDaySeries\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\"\n" +
+	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\"\n" +
+	"\rbegan_wall_ms\x18\x03 \x01(\x03R\vbeganWallMs\x12\"\n" +
+	"\rended_wall_ms\x18\x04 \x01(\x03R\vendedWallMs\x12\x16\n" +
+	"\x06newest\x18\x05 \x03(\x03R\x06newest\x12\x18\n" +
+	"\aearlier\x18\x06 \x01(\fR\aearlier\"\x95\x01\n" +
 	"\aRemoved\x128\n" +
 	"\x06groups\x18\x01 \x03(\v2 .raftboard.board.v1.RemovedGroupR\x06groups\x12\x1e\n" +
 	"\n" +
@@ -18890,7 +18991,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 141)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -19026,74 +19127,75 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*ClusterRecord)(nil),    // 131: raftboard.board.v1.ClusterRecord
 	(*Counters)(nil),         // 132: raftboard.board.v1.Counters
 	(*Usage)(nil),            // 133: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 134: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 135: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 136: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 137: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 138: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 139: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 140: raftboard.board.v1.Result
-	(*Tally)(nil),            // 141: raftboard.board.v1.Tally
-	(*Need)(nil),             // 142: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 143: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 144: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 145: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 146: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 147: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 148: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 149: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 150: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 151: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 152: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 153: raftboard.board.v1.Job
-	(*Floor)(nil),            // 154: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 155: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 156: raftboard.board.v1.Wording
-	(*Report)(nil),           // 157: raftboard.board.v1.Report
-	(*Post)(nil),             // 158: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 159: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 160: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 161: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 162: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 163: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 164: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 165: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 166: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 167: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 168: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 169: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 170: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 171: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 172: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 173: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 174: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 175: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 176: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 177: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 178: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 179: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 180: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 181: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 182: raftboard.board.v1.AttachmentSweep
-	(*Process)(nil),          // 183: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 184: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 185: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 186: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 187: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 188: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 189: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 190: raftboard.board.v1.Watermark
-	(*File)(nil),             // 191: raftboard.board.v1.File
-	(*FileChange)(nil),       // 192: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 193: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 194: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 195: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 196: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 197: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 198: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 199: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 200: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 201: raftboard.board.v1.StoredFile
+	(*DaySeries)(nil),        // 134: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 135: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 136: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 137: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 138: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 139: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 140: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 141: raftboard.board.v1.Result
+	(*Tally)(nil),            // 142: raftboard.board.v1.Tally
+	(*Need)(nil),             // 143: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 144: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 145: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 146: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 147: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 148: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 149: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 150: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 151: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 152: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 153: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 154: raftboard.board.v1.Job
+	(*Floor)(nil),            // 155: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 156: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 157: raftboard.board.v1.Wording
+	(*Report)(nil),           // 158: raftboard.board.v1.Report
+	(*Post)(nil),             // 159: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 160: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 161: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 162: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 163: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 164: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 165: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 166: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 167: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 168: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 169: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 170: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 171: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 172: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 173: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 174: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 175: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 176: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 177: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 178: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 179: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 180: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 181: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 182: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 183: raftboard.board.v1.AttachmentSweep
+	(*Process)(nil),          // 184: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 185: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 186: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 187: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 188: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 189: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 190: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 191: raftboard.board.v1.Watermark
+	(*File)(nil),             // 192: raftboard.board.v1.File
+	(*FileChange)(nil),       // 193: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 194: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 195: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 196: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 197: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 198: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 199: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 200: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 201: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 202: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19102,7 +19204,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	157, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	158, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -19152,54 +19254,54 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	102, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	103, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	104, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	158, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	159, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	160, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	161, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	162, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	163, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	164, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	165, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	166, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	167, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	168, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	169, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	170, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	171, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	172, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	173, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	174, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	175, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	176, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	159, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	160, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	161, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	162, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	163, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	164, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	165, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	166, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	167, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	168, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	169, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	170, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	171, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	172, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	173, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	174, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	175, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	176, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	177, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	78,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
 	90,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
 	91,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	177, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	178, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	86,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	87,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	157, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	178, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	179, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	180, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	181, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	182, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	158, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	179, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	180, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	181, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	182, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	183, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
 	129, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	109, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
 	109, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	183, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	184, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	184, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	185, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	184, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	185, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -19210,20 +19312,20 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	100, // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	158, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	166, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	167, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	168, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	169, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	170, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	171, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	178, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	179, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	159, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	167, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	168, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	169, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	170, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	171, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	172, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	179, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	180, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	184, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	185, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
 	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
@@ -19232,7 +19334,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	184, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	185, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
@@ -19240,7 +19342,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	185, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	186, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	79,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	81,  // 146: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
 	79,  // 147: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
@@ -19251,7 +19353,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	1,   // 152: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
 	1,   // 153: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
 	88,  // 154: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	184, // 155: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	185, // 155: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
 	119, // 156: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
 	43,  // 157: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	94,  // 158: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
@@ -19265,10 +19367,10 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	96,  // 166: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	4,   // 167: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
 	108, // 168: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	186, // 169: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	187, // 169: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	10,  // 170: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	43,  // 171: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	184, // 172: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	185, // 172: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
 	113, // 173: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
 	116, // 174: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
 	120, // 175: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
@@ -19285,10 +19387,10 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	6,   // 186: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
 	8,   // 187: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
 	124, // 188: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	183, // 189: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	184, // 189: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
 	57,  // 190: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
 	58,  // 191: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	174, // 192: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	175, // 192: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
 	90,  // 193: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
 	11,  // 194: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	12,  // 195: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
@@ -19300,95 +19402,96 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	129, // 201: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
 	18,  // 202: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
 	71,  // 203: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	136, // 204: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	135, // 205: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 206: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 207: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	117, // 208: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	141, // 209: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 210: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 211: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	156, // 212: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	117, // 213: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	139, // 214: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	124, // 215: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	143, // 216: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	140, // 217: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 218: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	141, // 219: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	142, // 220: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	124, // 221: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 222: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	85,  // 223: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	92,  // 224: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	184, // 225: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 226: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	115, // 227: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	187, // 228: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 229: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 230: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	131, // 231: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	109, // 232: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	132, // 233: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	188, // 234: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	105, // 235: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	106, // 236: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 237: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 238: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	151, // 239: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	145, // 240: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	110, // 241: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	118, // 242: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	125, // 243: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	127, // 244: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	128, // 245: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	150, // 246: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	155, // 247: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	149, // 248: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	111, // 249: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	112, // 250: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	114, // 251: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	133, // 252: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	154, // 253: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 254: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	105, // 255: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	106, // 256: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	107, // 257: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	148, // 258: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	147, // 259: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	105, // 260: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	146, // 261: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	126, // 262: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	189, // 263: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	190, // 264: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	191, // 265: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	192, // 266: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	193, // 267: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	194, // 268: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	153, // 269: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	110, // 270: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	134, // 271: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 272: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	137, // 273: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	138, // 274: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	88,  // 275: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	89,  // 276: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	195, // 277: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	196, // 278: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	197, // 279: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	198, // 280: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	199, // 281: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	200, // 282: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	201, // 283: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	121, // 284: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	123, // 285: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	21,  // 286: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	131, // 287: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	288, // [288:288] is the sub-list for method output_type
-	288, // [288:288] is the sub-list for method input_type
-	288, // [288:288] is the sub-list for extension type_name
-	288, // [288:288] is the sub-list for extension extendee
-	0,   // [0:288] is the sub-list for field type_name
+	134, // 204: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	137, // 205: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	136, // 206: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 207: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 208: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	117, // 209: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	142, // 210: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 211: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 212: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	157, // 213: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	117, // 214: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	140, // 215: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	124, // 216: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	144, // 217: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	141, // 218: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 219: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	142, // 220: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	143, // 221: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	124, // 222: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 223: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	85,  // 224: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	92,  // 225: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	185, // 226: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 227: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	115, // 228: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	188, // 229: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 230: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 231: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	131, // 232: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	109, // 233: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	132, // 234: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	189, // 235: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	105, // 236: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	106, // 237: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 238: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 239: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	152, // 240: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	146, // 241: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	110, // 242: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	118, // 243: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	125, // 244: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	127, // 245: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	128, // 246: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	151, // 247: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	156, // 248: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	150, // 249: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	111, // 250: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	112, // 251: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	114, // 252: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	133, // 253: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	155, // 254: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 255: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	105, // 256: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	106, // 257: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	107, // 258: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	149, // 259: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	148, // 260: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	105, // 261: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	147, // 262: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	126, // 263: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	190, // 264: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	191, // 265: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	192, // 266: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	193, // 267: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	194, // 268: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	195, // 269: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	154, // 270: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	110, // 271: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	135, // 272: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 273: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	138, // 274: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	139, // 275: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	88,  // 276: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	89,  // 277: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	196, // 278: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	197, // 279: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	198, // 280: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	199, // 281: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	200, // 282: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	201, // 283: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	202, // 284: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	121, // 285: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	123, // 286: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	21,  // 287: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	131, // 288: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	289, // [289:289] is the sub-list for method output_type
+	289, // [289:289] is the sub-list for method input_type
+	289, // [289:289] is the sub-list for extension type_name
+	289, // [289:289] is the sub-list for extension extendee
+	0,   // [0:289] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -19538,8 +19641,8 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[92].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[101].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[123].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[135].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[124].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[136].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -19594,7 +19697,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      17,
-			NumMessages:   140,
+			NumMessages:   141,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -76,6 +76,7 @@ type board struct {
 	countsBytes   int // and the counts of items
 	reviewBytes   int // and the reviews and pointers
 	logs          logIndex
+	day           daySize
 	references    totals     // to files, by hash and size
 	referredBytes uint64     // of those files
 	store         storeIndex // only the cluster's board has one

@@ -76,7 +76,7 @@ func CloneUsage(u *boardpb.Usage) *boardpb.Usage { return copyUsage(new(boardpb.
 // copyUsage uses the room of to for the list of counts, which Worked changes in place.
 func copyUsage(to, u *boardpb.Usage) *boardpb.Usage {
 	to.Pattern, to.Conflicts, to.Reclaims, to.Expiries, to.Heard = u.Pattern, u.Conflicts, u.Reclaims, u.Expiries, u.Heard
-	to.FenceRejections, to.Work, to.Backlogs = u.FenceRejections, append(to.Work[:0], u.Work...), u.Backlogs
+	to.FenceRejections, to.Work, to.Backlogs, to.Day = u.FenceRejections, append(to.Work[:0], u.Work...), u.Backlogs, u.Day
 	return to
 }
 

@@ -32,6 +32,7 @@ func (x *Txn) Commit() (rev uint64) {
 		x.trimEvents(&b.notes, &x.head.trimmedNote)
 	}
 	for _, ev := range x.events {
+		x.countEventInDay(ev)
 		x.appendEvent(ev)
 	}
 	x.s.served = append(x.s.served, x.served...)
@@ -132,6 +133,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 		x.s.forgetLease(b, old)
 		b.unindexItem(old)
 	}
+	x.countLeaseInDay(key, old, l)
 	x.storeLease(at, key, l)
 	next := b.storedLease(key)
 	if l != nil {

@@ -369,6 +369,15 @@ func (e *encoder) usage(board string, v *boardpb.Usage) Sum {
 	for _, b := range v.Backlogs {
 		e.message(b, nil)
 	}
+	if d := v.Day; d != nil {
+		e.u64(9)
+		e.str(d.Pattern)
+		e.bytes(d.Earlier)
+		e.u64s([]uint64{uint64(d.SinceWallMs), uint64(d.BeganWallMs), uint64(d.EndedWallMs)})
+		for _, n := range d.Newest {
+			e.i64(n)
+		}
+	}
 	return e.sum()
 }
 

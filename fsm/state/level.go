@@ -147,6 +147,8 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Release":        5,
 	"SnapshotRecord": 86,
 	"Lease":          52,
+	"Usage":          9,
+	"DaySeries":      1,
 	"Previous":       12,
 	"Firing":         13,
 	"QueueRule":      11,

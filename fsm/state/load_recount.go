@@ -18,6 +18,8 @@ func (b *board) recount() {
 	b.indexTriggers()
 	b.countFirings()
 	b.indexLogs()
+	b.day = daySize{}
+	usageTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.Usage]) bool { b.day.add(r.newest(), +1); return true })
 	b.recountReferences()
 	b.recountStore()
 	b.countsBytes = tableMemory(b, countsTable, countsMemory)

@@ -42,6 +42,7 @@ func (b *board) sound() error {
 	s.messages()
 	s.spared()
 	s.removed()
+	s.dayHistory()
 	s.followUps()
 	s.rules()
 	s.triggers()

@@ -130,8 +130,8 @@ func (x *Txn) forgetUsage(schema *Schema) {
 	for _, s := range schema.spaces {
 		kept[s.Pattern.String()] = true
 	}
-	usageTable.on(x.b).index.Scan(func(pattern string, _ *Record[*boardpb.Usage]) bool {
-		if !kept[pattern] {
+	usageTable.on(x.b).index.Scan(func(pattern string, r *Record[*boardpb.Usage]) bool {
+		if !kept[pattern] && r.newest().Day == nil {
 			usageTable.put(x, pattern, nil, true)
 		}
 		return true

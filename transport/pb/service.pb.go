@@ -2540,6 +2540,7 @@ func (x *WorkersQuery) GetLimit() uint32 {
 }
 
 // ActivityQuery asks for a time series of what happened to items, from the events that the board still has.
+// With steps of whole minutes, it reaches back a day without them, for a pattern that covers whole runs.
 type ActivityQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                    // "" is all
@@ -3478,7 +3479,7 @@ type ActivityAnswer struct {
 	FromWallMs    int64                  `protobuf:"varint,2,opt,name=from_wall_ms,json=fromWallMs,proto3" json:"from_wall_ms,omitempty"` // as in WorkersAnswer
 	NowWallMs     int64                  `protobuf:"varint,3,opt,name=now_wall_ms,json=nowWallMs,proto3" json:"now_wall_ms,omitempty"`
 	StepMs        int64                  `protobuf:"varint,4,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
-	Truncated     bool                   `protobuf:"varint,5,opt,name=truncated,proto3" json:"truncated,omitempty"` // the board no longer has the events of the whole window
+	Truncated     bool                   `protobuf:"varint,5,opt,name=truncated,proto3" json:"truncated,omitempty"` // the board does not know the whole window
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

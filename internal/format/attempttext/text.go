@@ -41,10 +41,14 @@ func Counts(counts []*boardpb.Count) string {
 	return strings.Join(parts, " ")
 }
 
-// Name is "attempt 2", or the generation if the number is not known.
-func Name(a *wirepb.AttemptRow) string {
+// Name is "attempt 2", or the generation if the number is not known. A postponed or refunded attempt leaves its number to
+// the next, and a retry counts from 1 again, so the name has both if another of the item's attempts shares the number.
+func Name(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
 	if a.Attempt == 0 {
 		return fmt.Sprint("generation ", a.Generation)
+	}
+	if slices.ContainsFunc(all, func(other *wirepb.AttemptRow) bool { return other.Attempt == a.Attempt && other != a }) {
+		return fmt.Sprintf("attempt %d (generation %d)", a.Attempt, a.Generation)
 	}
 	return fmt.Sprint("attempt ", a.Attempt)
 }
@@ -53,8 +57,8 @@ func Name(a *wirepb.AttemptRow) string {
 func Runs(a *wirepb.AttemptRow) bool { return a.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED }
 
 // Course says where an attempt ran, for how long, and how it ended.
-func Course(a *wirepb.AttemptRow) string {
-	text, where := Name(a)+labelled(" by ", a.Worker), labelled(" on ", Where(a.Process))
+func Course(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
+	text, where := Name(a, all...)+labelled(" by ", a.Worker), labelled(" on ", Where(a.Process))
 	if Runs(a) {
 		text += where + " has run for " + span(a.RanMs)
 		if a.QuietMs != nil {

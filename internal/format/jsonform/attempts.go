@@ -105,7 +105,10 @@ func LogPiece(piece *wirepb.LogPiece) Object {
 // Runs is a page of the runs of nested keys.
 func Runs(rev uint64, a *wirepb.RunsAnswer) Object {
 	o := Obj("rev", rev, "runs", Each(a.GetRuns(), func(run *wirepb.RunRow) Object {
-		return Obj("counts", Counts(run.Counts), "sums", Sums(run.Sums))
+		row := Obj("counts", Counts(run.Counts), "sums", Sums(run.Sums))
+		row.AddSet("began_at", Time(run.BeganWallMs))
+		row.AddSet("ended_at", Time(run.EndedWallMs))
+		return row
 	}))
 	o.AddSet("next", a.GetNext())
 	return o

@@ -15,9 +15,11 @@ const runsDefault, runsMax = 50, 1000
 type Run struct {
 	Counts *boardpb.NamespaceCounts // its pattern matches exactly these items
 	Sums   []*boardpb.Count
+
+	BeganWallMs, EndedWallMs int64 // 0: not yet, or not known
 }
 
-// RunsOf returns a page of runs in the order of their keys. It looks once at each key that the page spans.
+// RunsOf returns a page of runs in the order of their keys. It looks at each key that the page spans.
 func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, next string, r *boardpb.Result) {
 	items, r := board.ItemPattern(b, cmp.Or(pattern, "**"))
 	if r != nil && pattern != "" {
@@ -38,9 +40,32 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 		}
 		counts := b.CountStatuses(run.Prefix(), run.Match)
 		counts.Pattern = run.String()
-		runs, after = append(runs, Run{counts, SumsOf(b, counts.Pattern)}), name
+		began, ended := timesOf(b, run)
+		runs, after = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended}), name
 	}
 	return runs, "", nil
+}
+
+// timesOf asks both the items and the history of the day, because retention removes items, and not every run has a series.
+func timesOf(b *state.Board, run state.Pattern) (began, ended int64) {
+	b.DayHistory(run, func(series *boardpb.DaySeries, _ []byte, within bool) {
+		if within {
+			began, ended = series.BeganWallMs, series.EndedWallMs
+		}
+	})
+	_, removed, _ := b.Removed(run)
+	known, pending := began > 0 || removed == 0, false
+	b.ItemsUnder(run, nil, func(l *boardpb.Lease) bool {
+		if known && l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began) {
+			began = l.AcquiredWallMs
+		}
+		ended, pending = max(ended, l.EndedWallMs), pending || l.Pending()
+		return true
+	})
+	if pending {
+		return began, 0
+	}
+	return began, ended
 }
 
 // runAfter gives the two segments of the run that follows another. "" stands before the first and after the last.

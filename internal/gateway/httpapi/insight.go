@@ -66,7 +66,7 @@ func listWorkers(q *request, in *struct {
 
 func getActivity(q *request, in *struct {
 	recentItems
-	Points uint32 `query:"points" doc:"Into how many steps to cut the window. The default is 120, and the most is 1,000."`
+	Points uint32 `query:"points" doc:"Into how many steps to cut the window. The default is 120, and the most is 1,000. Steps of whole minutes reach back a day, even if the events are gone."`
 }) (jsonform.Object, error) {
 	found, read, err := q.board.Activity(q.ctx, &wirepb.ActivityQuery{Pattern: in.Pattern, WindowMs: in.WindowMs, Points: in.Points}, q.readOptions(in.reading))
 	return jsonform.Activity(read.Rev, found), err

@@ -88,7 +88,7 @@ func (a *app) showLogs(ctx context.Context, b *client.Board, q *wirepb.LogsQuery
 	}
 	for _, attempt := range p.last.GetAttempts() {
 		if attempt.FailedFiles > 0 && !a.console.Out.Machine() {
-			p.note(a.console.Hint("attempt $number left $files: {logs $key --download DIR}", attempt.Attempt, cli.CountOf(int(attempt.FailedFiles), "file"), q.Key))
+			p.note(attempttext.Name(attempt, p.last.Attempts...) + a.console.Hint(" left $files: {logs $key --download DIR}", cli.CountOf(int(attempt.FailedFiles), "file"), q.Key))
 		}
 	}
 	if len(p.last.GetSums()) > 0 && len(p.last.Attempts) > 1 && !a.console.Out.Machine() {
@@ -150,7 +150,7 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 	begins := before.GetGeneration() != now.Generation
 	if begins {
 		p.endLine()
-		p.note(attempttext.Course(now))
+		p.note(attempttext.Course(now, log.Attempts...))
 		before, p.printed = &wirepb.AttemptRow{EndedBy: now.EndedBy}, false
 	}
 	for _, piece := range log.Pieces {
@@ -164,7 +164,7 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 		p.note(progress)
 	}
 	if now.EndedBy != before.EndedBy {
-		p.note(attempttext.Course(now))
+		p.note(attempttext.Course(now, log.Attempts...))
 	}
 	caveats := attempttext.Caveats(now)
 	for _, caveat := range caveats {
@@ -184,7 +184,7 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 func (p *logPrinter) listEarlier(log *wirepb.LogsAnswer) {
 	for i, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation < log.Generation {
-			line := attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt))
+			line := attempttext.Join(attempttext.Course(attempt, log.Attempts...), attempttext.Latest(attempt))
 			if attempt.LastLine != "" && slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt }) {
 				line += p.console.Hint("; its log: {logs $key --gen $generation}", p.query.Key, attempt.Generation) // --attempt finds the newer one
 			}

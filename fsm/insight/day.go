@@ -1,0 +1,37 @@
+package insight
+
+import (
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/dayhistory"
+)
+
+// readDay finds the points in the board's history of the day, newest first. It finds none if a series mixes the items with others,
+// which the caller may have no right to count.
+func (a *Activity) readDay(items selection, d *depth) {
+	var rows []dayhistory.Row
+	since, mixed := dayhistory.MinuteOf(a.NowMs), false
+	items.b.DayHistory(items.pattern, func(series *boardpb.DaySeries, earlier []byte, within bool) {
+		if within {
+			rows = slices.AppendSeq(rows, dayhistory.Rows(earlier, series.Newest))
+			since = min(since, dayhistory.MinuteOf(series.SinceWallMs))
+		}
+		mixed = mixed || !within && series.Newest[dayhistory.Minute]*dayhistory.MinuteMs > a.FromMs
+	})
+	if mixed || len(rows) == 0 {
+		return
+	}
+	asked := dayhistory.MinuteOf(a.FromMs + 1)
+	first := max(asked, since, dayhistory.MinuteOf(a.NowMs)-dayhistory.Minutes)
+	a.FromMs, a.Truncated, a.Points = (first-1)*dayhistory.MinuteMs, first > asked, []Point{d.point(a.NowMs)}
+	slices.SortFunc(rows, func(a, b dayhistory.Row) int { return cmp.Compare(b[dayhistory.Minute], a[dayhistory.Minute]) })
+	for _, row := range rows {
+		if endMs := row[dayhistory.Minute] * dayhistory.MinuteMs; endMs > a.FromMs {
+			a.stepAt(endMs, d).add(row)
+			d.waiting, d.held = d.waiting-row[dayhistory.Waiting], d.held-row[dayhistory.Held]
+		}
+	}
+	a.stepAt(a.FromMs+1, d)
+}

@@ -1,0 +1,177 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/dayhistory"
+)
+
+// The series of package dayhistory are usage records, because a table of their own would make every board larger. Each has a small
+// record that commits change in place, and one with its earlier minutes. No namespace has a pattern like their names.
+const (
+	sharedSeries  = "/" // any other is named after the prefix of its keys, such as claims/monday/
+	earlierSuffix = " earlier"
+
+	// A clock that is set back by up to so many minutes counts in the newest row. Beyond that, the rows of its future go.
+	clockSlackMinutes = 60
+)
+
+// daySize is derived from those records.
+type daySize struct{ series, memory int32 }
+
+func (size *daySize) add(u *boardpb.Usage, sign int32) {
+	if u.GetDay() != nil {
+		size.memory += sign * int32(recordMemory+allocated(uint64(2*len(u.Pattern)+len(u.Day.Earlier))))
+	}
+	if isSeries(u) && u.Pattern != sharedSeries {
+		size.series += sign
+	}
+}
+
+func isSeries(u *boardpb.Usage) bool { return strings.HasSuffix(u.GetPattern(), "/") }
+
+func (x *Txn) countEventInDay(ev *boardpb.Event) {
+	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && x.AtLevel(Level5) && ev.Surface != boardpb.Surface_SURFACE_PHASE && !IsLock(ev.Key) {
+		x.daySeries(ev.Key).Newest[column]++
+	}
+}
+
+// countLeaseInDay runs before the new lease is stored.
+func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
+	if old.Pending() == l.Pending() && isHeld(old) == isHeld(l) || !x.AtLevel(Level5) || IsLock(key) {
+		return
+	}
+	d := x.daySeries(key)
+	if isHeld(old) {
+		d.Newest[dayhistory.Held]--
+	} else if old.Pending() {
+		d.Newest[dayhistory.Waiting]--
+	}
+	switch {
+	case isHeld(l):
+		d.Newest[dayhistory.Held]++
+		d.BeganWallMs = cmp.Or(d.BeganWallMs, x.Wall())
+	case l.Pending():
+		d.Newest[dayhistory.Waiting]++
+	default:
+		d.EndedWallMs = x.Wall()
+	}
+}
+
+// daySeries returns the series of a key, with a row for the present minute, for a commit to change.
+func (x *Txn) daySeries(key string) *boardpb.DaySeries {
+	t, minute := usageTable.on(x.b), dayhistory.MinuteOf(x.Wall())
+	first := strings.IndexByte(key, '/') + 1
+	name, rest := key[:first+strings.IndexByte(key[first:], '/')+1], "**"
+	old, found := t.get(name)
+	if !found || name == "" {
+		shared, _ := t.get(sharedSeries)
+		if shared == nil || shared.Day.Newest[dayhistory.Minute] != minute { // a board with many runs looks only once a minute
+			x.dropIdleSeries(minute)
+		}
+		if name == "" || x.b.day.series >= dayhistory.MaxSeries {
+			name = sharedSeries
+		}
+		old, _ = t.get(name)
+	}
+	if old == nil {
+		prefix := name
+		if name == sharedSeries {
+			prefix = key[:first]
+		} else if len(name) == first {
+			rest = "*"
+		}
+		old = &boardpb.Usage{Pattern: strings.Clone(name), Day: &boardpb.DaySeries{Pattern: prefix + rest, SinceWallMs: x.Wall(), Newest: []int64{minute}}}
+		x.b.day.add(old, +1)
+	}
+	d := x.changeSeries(old)
+	if name == sharedSeries && !strings.HasPrefix(key, strings.TrimSuffix(d.Pattern, "**")) {
+		d.Pattern = "**"
+	}
+	if newest := d.Newest[dayhistory.Minute]; minute > newest || minute < newest-clockSlackMinutes {
+		x.beginMinute(name, d, minute)
+	}
+	return d
+}
+
+func (x *Txn) changeSeries(old *boardpb.Usage) *boardpb.DaySeries {
+	u := changeInPlace(x, x.s.applied, usageTable, old.Pattern, &x.s.unhashedUsage)
+	if x.b.unpublished |= 1 << usageTable.position; u != old {
+		d := new(struct {
+			boardpb.DaySeries
+			row dayhistory.Row
+		})
+		copy(d.row[:], old.Day.Newest)
+		d.Pattern, d.SinceWallMs, d.BeganWallMs, d.EndedWallMs = old.Day.Pattern, old.Day.SinceWallMs, old.Day.BeganWallMs, old.Day.EndedWallMs
+		u.Pattern, u.Day, d.Newest = old.Pattern, &d.DaySeries, d.row[:]
+	}
+	return u.Day
+}
+
+func (x *Txn) beginMinute(name string, d *boardpb.DaySeries, minute int64) {
+	old, _ := usageTable.on(x.b).get(name + earlierSuffix)
+	rows := dayhistory.DayBefore(minute, dayhistory.Rows(old.GetDay().GetEarlier(), d.Newest))
+	u := &boardpb.Usage{Pattern: name + earlierSuffix, Day: &boardpb.DaySeries{Earlier: bytes.Clone(rows)}}
+	sum := x.s.enc.usage(x.b.name, u)
+	x.account(usageTable.on(x.b).put(x.s.applied, u.Pattern, u, sum), sum)
+	x.b.day.add(old, -1)
+	x.b.day.add(u, +1)
+	clear(d.Newest)
+	d.Newest[dayhistory.Minute], d.SinceWallMs = minute, min(d.SinceWallMs, x.Wall())
+
+	next := ""
+	leaseTable.on(x.b).index.Ascend(name, func(key string, _ *Record[storedLease]) bool { next = key; return false })
+	if !strings.HasPrefix(next, name) { // all items were removed, so this is a new run with the old name
+		d.BeganWallMs, d.EndedWallMs = 0, 0
+	}
+}
+
+// dropIdleSeries makes room, if there is none, by dropping the series that have no row in the last day.
+func (x *Txn) dropIdleSeries(minute int64) {
+	t, idle := usageTable.on(x.b), []string(nil)
+	t.index.Scan(func(name string, r *Record[*boardpb.Usage]) bool {
+		if u := r.newest(); isSeries(u) && x.b.day.series >= dayhistory.MaxSeries {
+			if age := minute - u.Day.Newest[dayhistory.Minute]; max(age, -age) > dayhistory.Minutes {
+				idle = append(idle, name, name+earlierSuffix)
+			}
+		}
+		return true
+	})
+	for _, name := range idle {
+		u, _ := t.get(name)
+		x.b.day.add(u, -1)
+		x.s.hashPutOff()
+		x.account(t.drop(x.s.applied, name), Sum{})
+	}
+}
+
+// DayHistory calls each for the series that have counted items of a pattern. within says that one has counted no other items.
+func (b *Board) DayHistory(p Pattern, each func(d *boardpb.DaySeries, earlier []byte, within bool)) {
+	visit := func(u *boardpb.Usage) bool {
+		if keys, _ := ParsePattern(u.Day.GetPattern()); isSeries(u) && p.Overlaps(keys) {
+			earlier, _ := usageTable.in(b.published).get(u.Pattern+earlierSuffix, b.at)
+			each(u.Day, earlier.GetDay().GetEarlier(), p.Covers(keys))
+		}
+		return true
+	}
+	if own, _ := usageTable.in(b.published).get(p.Prefix(), b.at); isSeries(own) && own.Day.Pattern == p.String() {
+		visit(own) // since it began, the shared series has had none of its items
+	} else {
+		usageTable.all(b.published, visit)
+	}
+}
+
+func (s *soundness) dayHistory() {
+	usageTable.on(s.b).scan(func(name string, r *Record[*boardpb.Usage]) bool {
+		d := r.newest().Day
+		if !isSeries(r.newest()) {
+			return s.must(d == nil || strings.HasSuffix(name, "/"+earlierSuffix) && len(d.Earlier) <= dayhistory.MaxBytes, "its history of the day is not valid")
+		}
+		_, why := ParsePattern(d.GetPattern())
+		return s.must(why == "" && len(d.Newest) == dayhistory.Columns && len(d.Earlier) == 0 && s.b.day.series <= dayhistory.MaxSeries &&
+			within(d.SinceWallMs, d.BeganWallMs, d.EndedWallMs) && max(d.BeganWallMs, d.EndedWallMs) <= lastWallMs, "its history of the day is not valid")
+	})
+}
