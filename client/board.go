@@ -48,6 +48,7 @@ type Board struct {
 	reports      atomic.Pointer[joblog.Reporter] // nil until an attempt has something to tell
 	takesReports atomic.Bool                     // the cluster is known to be at feature level 4
 	noReports    refusedAt
+	noPolicy     refusedAt // of a worker
 }
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the

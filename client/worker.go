@@ -42,6 +42,10 @@ type WorkOptions struct {
 	// BackOffAlone has the board slow this worker down after it has failed several different items in a row, even if
 	// no other worker does better. OnError hears when a worker backs off. It does nothing below feature level 4.
 	BackOffAlone bool
+	// RideOut is how long last attempts wait while every worker fails, as in an outage of a provider. With 0, they wait for as long
+	// as this worker has been succeeding, with UntilEmpty a tenth of that, and at most 30 minutes. Below 0 they do not wait.
+	// If the cluster is below feature level 5, OnError hears that it has no effect.
+	RideOut time.Duration
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
 	Abort <-chan struct{}
@@ -107,6 +111,10 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "concurrency",
 			Message: fmt.Sprintf("concurrency: %d is below 0", opts.Concurrency), Hint: "use 1 or more"}}
 	}
+	if opts.RideOut > 24*time.Hour {
+		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "ride_out",
+			Message: fmt.Sprintf("ride_out: %v is longer than a day", opts.RideOut), Hint: "use 24h or less"}}
+	}
 	if opts.LoopPerItem {
 		opts.Loop.Nonce = "" // it would give the same loop again
 	}
@@ -137,6 +145,7 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	var slots, monitor sync.WaitGroup
 	monitoring, stopMonitor := context.WithCancel(working)
 	defer stopMonitor()
+	monitor.Go(func() { w.announceDrain(monitoring) })
 	if opts.UntilEmpty || opts.OnProgress != nil {
 		monitor.Go(func() { w.monitor(monitoring) })
 	}
@@ -166,8 +175,9 @@ type worker struct {
 	began time.Time
 	cache filecache.Cache
 
-	process  *boardpb.Process // without a slot
-	backsOff atomic.Bool      // OnError has heard so since the last completion
+	process   *boardpb.Process // without a slot
+	backsOff  atomic.Bool      // OnError has heard so since the last completion
+	noRideOut sync.Once        // warns
 
 	retryAfter func(*Lease) time.Duration   // of a failed item
 	onAnswer   func(*boardpb.Result, error) // if set, it hears each answer to a command that is to end a lease

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -23,11 +24,11 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 	}
 	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch.
 	for yields := w.wanted() > 1 && len(w.waiting) > 0; w.claiming.Err() == nil; yields = false {
-		var notBefore time.Time
+		var pause claimPause
 		if !yields {
 			// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
 			ctx, cancel := outlast(w.claiming, partingTime)
-			leases, pause, err := w.claim(ctx, holding, loop, 0)
+			leases, passed, err := w.claim(ctx, holding, loop, 0)
 			cancel()
 			if err != nil {
 				return nil, err
@@ -37,14 +38,21 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 				w.wakeIdleSlots()
 				return leases, nil
 			}
-			notBefore = time.Now().Add(pause)
+			pause = passed
 		}
 		if w.opts.UntilEmpty {
 			concurrent.Notify(w.ranDry)
 		}
+		if pause.ofSlot { // a healthier slot needs the turn to wait
+			return nil, w.b.c.rest(w.claiming, time.Until(pause.until))
+		}
 		select {
 		case w.waiting <- struct{}{}:
-			return w.waitForItems(holding, loop, time.Until(notBefore))
+			leases, pause, err := w.waitForItems(holding, loop, pause)
+			if pause.ofSlot {
+				err = w.b.c.rest(w.claiming, time.Until(pause.until))
+			}
+			return leases, err
 		case <-w.burst:
 		case <-w.claiming.Done():
 		}
@@ -52,13 +60,19 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 	return nil, w.claiming.Err()
 }
 
+// claimPause is when to claim again after the board has passed over the worker, or only this slot.
+type claimPause struct {
+	until  time.Time
+	ofSlot bool
+}
+
 // waitForItems is for the slot that has taken the turn to wait. It polls while the board passes the worker over.
-func (w *worker) waitForItems(holding context.Context, loop *Loop, pause time.Duration) (leases []*Lease, err error) {
+func (w *worker) waitForItems(holding context.Context, loop *Loop, pause claimPause) (leases []*Lease, _ claimPause, err error) {
 	defer w.waiting.give()
 	for {
-		if pause > 0 {
-			if err := w.b.c.rest(w.claiming, pause); err != nil {
-				return nil, err
+		if left := time.Until(pause.until); left > 0 {
+			if err := w.b.c.rest(w.claiming, left); err != nil {
+				return nil, pause, err
 			}
 		}
 		asked, waited := time.Now(), false
@@ -67,40 +81,37 @@ func (w *worker) waitForItems(holding context.Context, loop *Loop, pause time.Du
 			awaitedIn(w.claiming).begin(res)
 		}), holding, loop, itemWait)
 		switch {
-		case pause > 0:
+		case pause.ofSlot:
+		case !pause.until.IsZero():
 			continue
 		case len(leases) == 0 && err == nil:
 			err = w.b.c.rest(w.claiming, idle-time.Since(asked)) // a wait that ends at once must not spin
 		case len(leases) > 0 && !waited:
 			w.wakeIdleSlots()
 		}
-		return leases, err
+		return leases, pause, err
 	}
 }
 
 // A worker that is passed over asks again before a long pause is over, because the better worker may leave.
 const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 
-// claim asks for an item or a batch. The pause is 0 unless the board passes the worker over.
-func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause time.Duration, _ error) {
+// claim asks for an item or a batch. The pause is empty unless the board passes the worker over.
+func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
 	op := w.claimOp()
 	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
 	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
 		w.limitRefused.note()
 		return w.claim(ctx, holding, loop, wait)
 	}
-	if res, err = lenient(res, err); !passedOver(res) {
-		return leases, 0, err
+	if res, err = lenient(res, err); !leaseinfo.PassedOver(res) {
+		return leases, pause, err
 	}
-	if res.Field == boardpb.FieldBackingOff && !w.backsOff.Swap(true) {
+	if (res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut) && !w.backsOff.Swap(true) {
 		w.report(explained{res.Message, &Error{Result: res}})
 	}
-	return nil, min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause), nil
-}
-
-// passedOver tells that items are ready, but not for this worker. Such a claim cannot wait in line.
-func passedOver(res *boardpb.Result) bool {
-	return res.GetField() == boardpb.FieldLeftToOthers || res.GetField() == boardpb.FieldBackingOff
+	wait = min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause)
+	return nil, claimPause{time.Now().Add(wait), res.Field == boardpb.FieldLeftToOtherSlots}, nil
 }
 
 // burstFanOut is how many idle slots a slot wakes when it finds an item that was ready. A burst so fills all

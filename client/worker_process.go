@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,8 +32,22 @@ func plainWord(s string) string {
 // Slot numbers the slots of a worker from 0, for instance to choose a GPU. Outside a worker it is that of LoopOptions.Process.
 func (l *Lease) Slot() int { return l.loop.slot }
 
-// submitOpen opens a loop with its process, or without if the cluster is below feature level 4.
+// submitOpen opens a loop with as much of its process as the cluster's feature level allows.
 func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *boardpb.Process) (answer, error) {
+	if process.GetPolicy() != nil {
+		if !b.noPolicy.recent() {
+			named := proto.CloneOf(op)
+			named.Process = process
+			ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
+			if ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+				b.learnOfReports(ans.result)
+				return ans, err
+			}
+			b.noPolicy.note()
+		}
+		process = proto.CloneOf(process)
+		process.Policy = nil
+	}
 	if process != nil && !b.noReports.recent() {
 		named := proto.CloneOf(op)
 		named.Process = process
@@ -47,6 +62,10 @@ func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *b
 func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
 	p.WorkerId, p.Pattern, p.BacksOffAlone = randomHex(8), opts.Pattern, opts.BackOffAlone
+	p.Policy = &boardpb.WorkerPolicy{Slots: uint32(min(opts.Concurrency, 1<<16)), UntilEmpty: opts.UntilEmpty}
+	if opts.RideOut != 0 {
+		p.Policy.RideOutMs = new(wholeMillis(max(opts.RideOut, 0)))
+	}
 	return p
 }
 
@@ -61,5 +80,34 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (*Loop, error) {
 	if err == nil {
 		loop.worker, loop.slot = w, slot
 	}
+	if w.opts.RideOut > 0 && w.b.noPolicy.recent() {
+		w.noRideOut.Do(func() {
+			w.report(&Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: boardpb.FieldRidingOut,
+				Message: "the ride-out needs feature level 5, so an outage can park items; upgrade all nodes, and then restart this worker"}})
+		})
+	}
 	return loop, err
+}
+
+// drainNoticeAfter spares the commits of a worker whose jobs end at once.
+const drainNoticeAfter = 200 * time.Millisecond
+
+// announceDrain tells the board when the worker stops claiming, so that no item waits for it.
+func (w *worker) announceDrain(ctx context.Context) {
+	select {
+	case <-w.claiming.Done():
+	case <-ctx.Done():
+	}
+	process := proto.CloneOf(w.process)
+	process.Policy.Draining = true
+	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.noPolicy.recent() {
+		call, cancel := outlast(ctx, time.Second) // a loop that is left open would keep the worker on the board
+		loop, err := w.b.OpenLoop(call, LoopOptions{Label: w.opts.Loop.Label, Process: process})
+		if err == nil {
+			_ = loop.Close(call) // else it ends by itself
+		}
+		if cancel(); !survivable(err) {
+			return
+		}
+	}
 }

@@ -108,7 +108,7 @@ func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
 			a.twin = a.restored()
 			for _, seconds := range c.pauses {
 				shown := attemptreads.ProcessesOf(a.board(), "")["w1"][0]
-				if got := a.gets(boardpb.FieldBackingOff); got.RetryAfterMs != seconds*1000 || !shown.BackingOff || shown.Place.Host != "a" {
+				if got := a.gets(boardpb.FieldBackingOff); got.RetryAfterMs != seconds*1000 || !shown.BacksOff || shown.Place.Host != "a" {
 					t.Fatalf("got %v and %v, want a pause of %d s", got, shown, seconds)
 				}
 				a.now += seconds * 1000

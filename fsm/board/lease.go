@@ -18,9 +18,9 @@ var (
 		}})
 	releaseOp = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release,
 		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 || state.IsPathLock(o.GetKey()) },
-		usesLevel5: (*boardpb.Release).GetIgnoreClaimLimit,
+		usesLevel5: releaseUsesLevel5,
 		check: func(o *boardpb.Release) *boardpb.Result {
-			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs))
+			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs), checkPause(o.PauseWorkerMs), checkText("reason", o.Reason, state.MaxText))
 		},
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -317,8 +317,8 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 	if state.IsPathLock(o.Key) {
 		return releaseLock(x, l, o.Refund)
 	}
-	if o.RetryAfterMs > 0 {
-		return postpone(x, l, o.RetryAfterMs)
+	if o.RetryAfterMs > 0 || o.PauseWorkerMs > 0 {
+		return postpone(x, l, o)
 	}
 	if o.Refund && l.Attempts > 0 {
 		l = refunded(x, l)
@@ -326,7 +326,7 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 		l = x.CloneLease(l)
 		l.MaxAttempts = 0
 	}
-	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "")
+	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, o.Reason)
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, l, l.Previous[0])
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
 }

@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
 )
 
 // startAttempt notes in a new grant what the claim's limits need. l has counted the grant,
@@ -66,8 +67,24 @@ func endIfOverdue(x *state.Txn, l *boardpb.Lease) bool {
 	return true
 }
 
-// postpone gives an item back for later, without using an attempt.
-func postpone(x *state.Txn, l *boardpb.Lease, ms int64) *boardpb.Result {
+func releaseUsesLevel5(o *boardpb.Release) bool {
+	return o.GetIgnoreClaimLimit() || o.GetReason() != "" || o.GetPauseWorkerMs() != 0 || o.GetKeepsOutput()
+}
+
+func checkPause(ms int64) *boardpb.Result {
+	if ms < 0 || ms > state.MaxLeaseMs {
+		return bad("pause_worker_ms", "%d ms; 0 to %d", ms, state.MaxLeaseMs)
+	}
+	return nil
+}
+
+// postpone gives an item back for later or for another worker, without using an attempt.
+func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Result {
+	ms := max(o.RetryAfterMs, o.PauseWorkerMs)
+	reason := "retry after " + span(ms)
+	if o.PauseWorkerMs > 0 && attempts.Rest(x, x.Loop(l.Loop), o.PauseWorkerMs) {
+		ms, reason = o.RetryAfterMs, "the worker rests for "+span(o.PauseWorkerMs)
+	}
 	if l.Attempts > 0 {
 		l = refunded(x, l)
 	}
@@ -78,13 +95,15 @@ func postpone(x *state.Txn, l *boardpb.Lease, ms int64) *boardpb.Result {
 			l.Previous = slices.Concat(l.Previous[:i], l.Previous[i+1:])
 		}
 	}
-	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "retry after "+span(ms)))
+	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, Because(reason, o.Reason)))
 	if next.State == free {
-		next.FreeTMs, next.Reason = x.T()+ms, ""
+		if next.Reason = ""; ms > 0 {
+			next.FreeTMs = x.T() + ms
+		}
 		x.PutLease(next)
 	}
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: ms}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: o.RetryAfterMs}
 }
 
 // attemptSinceReopening is the number of a lease's attempt, or 0 if it is the same as its count of grants.

@@ -20,6 +20,7 @@ const (
 var (
 	loopOpenOp = newOp(operation[*boardpb.LoopOpen]{role: writers, flags: recallsAll, check: checkOpen, reach: noKeys[*boardpb.LoopOpen], apply: LoopOpen,
 		usesLevel4: func(o *boardpb.LoopOpen) bool { return o.GetProcess() != nil },
+		usesLevel5: func(o *boardpb.LoopOpen) bool { return o.GetProcess().GetPolicy() != nil },
 		loops:      func(o *boardpb.LoopOpen) []string { return []string{o.ParentLoop} },
 		recall: func(x *state.Txn, _ *boardpb.Kept, r *boardpb.Result) {
 			r.Loop, r.TtlMs, r.Key = r.Key, x.Loop(r.Key).GetTtlMs(), ""
@@ -48,6 +49,7 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 			if state.WorkerOf(next) != state.WorkerOf(l) {
 				attempts.LoopEnded(x, l)
 			}
+			attempts.LoopOpened(x, next)
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Loop: l.Id, TtlMs: l.TtlMs, Renewed: true}
 		}
 	}
@@ -76,6 +78,7 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 		Floor: 1, State: active, Process: o.Process,
 	}
 	x.PutLoop(l)
+	attempts.LoopOpened(x, l)
 	markPresent(x, principal)
 	x.SkipEndedMembers(l.Id)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_LOOP_OPEN, Surface: boardpb.Surface_SURFACE_LOOP, Holder: principal, Loop: l.Id, Label: o.Label})

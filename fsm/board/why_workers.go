@@ -30,15 +30,35 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		if len(rows) == whyWaiting || !matches(w.Process.Pattern, l.Key) || !l.MayGoTo(w.Principal) {
 			return
 		}
-		if backsOff, pauseMs := crew.BackOff(w); backsOff {
-			rows = append(rows, WhyRow{What: "failing", Who: w.Principal, EndsIn: pauseMs, Wording: hint.New("{who}"),
-				About: fmt.Sprintf("the worker %s backs off after %d failures in a row", placeOf(w.Process), b.FailureStreak(w).Failures)})
-		} else if better, waitMs := crew.LeavesTo(w, l.Key, 1); better != nil { // only a claim has the limit, so this is the longest wait
-			rows = append(rows, WhyRow{What: "retry", Who: w.Principal, EndsIn: waitMs, Wording: hint.New("{who}"),
-				About: fmt.Sprintf("the worker %s may leave it to the one %s, which has not failed it", placeOf(w.Process), placeOf(better.Process))})
+		if row := whyNotTaken(&crew, w, l); row.What != "" {
+			row.Who, row.Wording, row.About = w.Principal, hint.New("{who}"), "the worker "+placeOf(w.Process)+" "+row.About
+			rows = append(rows, row)
 		}
 	})
 	return rows
+}
+
+func whyNotTaken(crew *attempts.Crew, w *boardpb.Loop, l *boardpb.Lease) WhyRow {
+	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, true); { // only a claim has the limit, so this is the longest wait
+	case h.Draining:
+	case h.RestsMs > 0:
+		return WhyRow{What: "resting", EndsIn: h.RestsMs, About: "rests, as one of its jobs has asked"}
+	case h.BacksOff:
+		about := fmt.Sprintf("backs off after %d failures in a row", h.Streak.Failures)
+		if h.RidesOutMs > 0 {
+			about += ", and leaves last attempts alone for another " + span((h.RidesOutMs+999)/1000*1000)
+		}
+		return WhyRow{What: "failing", EndsIn: h.PauseMs, About: about}
+	case wait.KeepsOutput:
+		return WhyRow{What: "retry", EndsIn: wait.Ms, About: "leaves it to the one " + placeOf(wait.For.Process) + ", which has kept its output"}
+	case wait.For != nil:
+		return WhyRow{What: "retry", EndsIn: wait.Ms, About: "may leave it to the one " + placeOf(wait.For.Process) + ", which has not failed it"}
+	case wait.Why == boardpb.FieldRidingOut:
+		return WhyRow{What: "retry", EndsIn: wait.Ms, About: "suspects an outage, and runs a last attempt when a job has succeeded or its ride-out ends"}
+	case wait.Why != "" || len(h.FailingSlots) > 0:
+		return WhyRow{What: "retry", EndsIn: wait.Ms, About: "may keep it for a slot whose last job has not failed"}
+	}
+	return WhyRow{}
 }
 
 func placeOf(p *boardpb.Process) string {

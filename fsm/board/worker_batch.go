@@ -16,7 +16,7 @@ var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role:
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
 	usesLevel5: func(o *boardpb.WorkBatch) bool {
 		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {
-			return s.GetRelease().GetIgnoreClaimLimit() || attachesProgram(s.GetComplete())
+			return releaseUsesLevel5(s.GetRelease()) || attachesProgram(s.GetComplete())
 		})
 	},
 	usesLevel4: func(o *boardpb.WorkBatch) bool {

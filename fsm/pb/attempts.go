@@ -15,4 +15,8 @@ const (
 	FieldLogsOff      = "logs_off"       // the board took a Report without its output
 	FieldLeftToOthers = "left_to_others" // the ready items wait for a worker that has not failed them
 	FieldBackingOff   = "backing_off"    // the worker has failed several items in a row, and must pause
+
+	// Only a worker whose WorkerPolicy asks for them gets these two.
+	FieldLeftToOtherSlots = "left_to_other_slots" // another slot of the worker may get an item
+	FieldRidingOut        = "riding_out"          // only last attempts are ready, and no job has succeeded since their items failed
 )

@@ -31,9 +31,10 @@ type Process struct {
 	Slot  *uint32                `protobuf:"varint,3,opt,name=slot,proto3,oneof" json:"slot,omitempty"` // which of the worker's slots the loop serves, from 0
 	// A worker sets both of these, and keeps a loop open for as long as it claims items. Its claim_next may then answer
 	// timeout at once, with the field left_to_others or backing_off and with retry_after_ms.
-	WorkerId      string `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`                   // the same in all its loops, and new at each start; at most 32 characters, as in host
-	Pattern       string `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`                                     // of the items that it takes
-	BacksOffAlone bool   `protobuf:"varint,6,opt,name=backs_off_alone,json=backsOffAlone,proto3" json:"backs_off_alone,omitempty"` // it backs off after a series of failures even if no other worker does better
+	WorkerId      string        `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`                   // the same in all its loops, and new at each start; at most 32 characters, as in host
+	Pattern       string        `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`                                     // of the items that it takes
+	BacksOffAlone bool          `protobuf:"varint,6,opt,name=backs_off_alone,json=backsOffAlone,proto3" json:"backs_off_alone,omitempty"` // it backs off after a series of failures even if no other worker does better
+	Policy        *WorkerPolicy `protobuf:"bytes,7,opt,name=policy,proto3" json:"policy,omitempty"`                                       // only with worker_id (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -110,6 +111,86 @@ func (x *Process) GetBacksOffAlone() bool {
 	return false
 }
 
+func (x *Process) GetPolicy() *WorkerPolicy {
+	if x != nil {
+		return x.Policy
+	}
+	return nil
+}
+
+// WorkerPolicy says how a worker wants to be treated when its jobs fail.
+type WorkerPolicy struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From 2 on, the board judges each slot by itself; at most 65,536. A claim may then answer with the field
+	// left_to_other_slots, and the worker must let its other idle slots claim.
+	Slots uint32 `protobuf:"varint,1,opt,name=slots,proto3" json:"slots,omitempty"`
+	// How long last attempts wait while everybody fails; at most a day. A claim may then answer with the field riding_out.
+	// Without it, they wait for as long as the worker has been succeeding, and at most 30 minutes.
+	RideOutMs     *int64 `protobuf:"varint,2,opt,name=ride_out_ms,json=rideOutMs,proto3,oneof" json:"ride_out_ms,omitempty"`
+	UntilEmpty    bool   `protobuf:"varint,3,opt,name=until_empty,json=untilEmpty,proto3" json:"until_empty,omitempty"` // it ends with its queue, so that default is a tenth in all
+	Draining      bool   `protobuf:"varint,4,opt,name=draining,proto3" json:"draining,omitempty"`                       // the whole worker claims nothing more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerPolicy) Reset() {
+	*x = WorkerPolicy{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerPolicy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerPolicy) ProtoMessage() {}
+
+func (x *WorkerPolicy) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerPolicy.ProtoReflect.Descriptor instead.
+func (*WorkerPolicy) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *WorkerPolicy) GetSlots() uint32 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
+func (x *WorkerPolicy) GetRideOutMs() int64 {
+	if x != nil && x.RideOutMs != nil {
+		return *x.RideOutMs
+	}
+	return 0
+}
+
+func (x *WorkerPolicy) GetUntilEmpty() bool {
+	if x != nil {
+		return x.UntilEmpty
+	}
+	return false
+}
+
+func (x *WorkerPolicy) GetDraining() bool {
+	if x != nil {
+		return x.Draining
+	}
+	return false
+}
+
 // Output is a piece of what an attempt printed. A piece without data only says how far its stream has got.
 type Output struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -122,7 +203,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[1]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -134,7 +215,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[1]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -147,7 +228,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{1}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Output) GetStdout() bool {
@@ -182,7 +263,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -194,7 +275,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -207,7 +288,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Count) GetName() string {
@@ -244,7 +325,7 @@ type AttemptReport struct {
 
 func (x *AttemptReport) Reset() {
 	*x = AttemptReport{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -256,7 +337,7 @@ func (x *AttemptReport) String() string {
 func (*AttemptReport) ProtoMessage() {}
 
 func (x *AttemptReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -269,7 +350,7 @@ func (x *AttemptReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptReport.ProtoReflect.Descriptor instead.
 func (*AttemptReport) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *AttemptReport) GetKey() string {
@@ -360,7 +441,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -372,7 +453,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -385,7 +466,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Report) GetAttempts() []*AttemptReport {
@@ -418,14 +499,15 @@ type AttemptLog struct {
 	SharesKey        string                 `protobuf:"bytes,17,opt,name=shares_key,json=sharesKey,proto3" json:"shares_key,omitempty"`
 	SharesGeneration uint64                 `protobuf:"varint,18,opt,name=shares_generation,json=sharesGeneration,proto3" json:"shares_generation,omitempty"`
 	Rejected         bool                   `protobuf:"varint,19,opt,name=rejected,proto3" json:"rejected,omitempty"`
-	Unlisted         *UnlistedAttempt       `protobuf:"bytes,20,opt,name=unlisted,proto3" json:"unlisted,omitempty"` // feature level 5
+	Unlisted         *UnlistedAttempt       `protobuf:"bytes,20,opt,name=unlisted,proto3" json:"unlisted,omitempty"`                                        // feature level 5
+	KeepsOutputTMs   int64                  `protobuf:"varint,25,opt,name=keeps_output_t_ms,json=keepsOutputTMs,proto3" json:"keeps_output_t_ms,omitempty"` // with Release.keeps_output: from when the item could be claimed again (feature level 5)
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -437,7 +519,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -450,7 +532,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AttemptLog) GetKey() string {
@@ -593,6 +675,13 @@ func (x *AttemptLog) GetUnlisted() *UnlistedAttempt {
 	return nil
 }
 
+func (x *AttemptLog) GetKeepsOutputTMs() int64 {
+	if x != nil {
+		return x.KeepsOutputTMs
+	}
+	return 0
+}
+
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
 // It is kept as long as a log is, but not for a completed attempt that has sent its last report.
 type UnlistedAttempt struct {
@@ -606,7 +695,7 @@ type UnlistedAttempt struct {
 
 func (x *UnlistedAttempt) Reset() {
 	*x = UnlistedAttempt{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -618,7 +707,7 @@ func (x *UnlistedAttempt) String() string {
 func (*UnlistedAttempt) ProtoMessage() {}
 
 func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -631,7 +720,7 @@ func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlistedAttempt.ProtoReflect.Descriptor instead.
 func (*UnlistedAttempt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UnlistedAttempt) GetOwner() string {
@@ -667,7 +756,7 @@ type ItemCounts struct {
 
 func (x *ItemCounts) Reset() {
 	*x = ItemCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +768,7 @@ func (x *ItemCounts) String() string {
 func (*ItemCounts) ProtoMessage() {}
 
 func (x *ItemCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -692,7 +781,7 @@ func (x *ItemCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCounts.ProtoReflect.Descriptor instead.
 func (*ItemCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ItemCounts) GetKey() string {
@@ -726,7 +815,7 @@ type AttemptCounts struct {
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +827,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +840,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -769,9 +858,10 @@ func (x *AttemptCounts) GetValues() []float64 {
 }
 
 // FailureStreak is the record of a worker that has failed since it last completed an item.
+// From feature level 5 on, a slot can have one too, and that of a worker stays for its history.
 type FailureStreak struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
-	Worker          string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"` // its principal, a slash and its worker_id
+	Worker          string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"` // its principal, a slash and its worker_id; for a slot also # and its number
 	Pattern         string                 `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	Keys            []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"` // the last few different items that it failed, the newest last
 	Failures        uint32                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"`
@@ -783,13 +873,21 @@ type FailureStreak struct {
 	ProbeGeneration uint64                 `protobuf:"varint,10,opt,name=probe_generation,json=probeGeneration,proto3" json:"probe_generation,omitempty"`
 	OthersTMs       int64                  `protobuf:"varint,11,opt,name=others_t_ms,json=othersTMs,proto3" json:"others_t_ms,omitempty"`                 // when somebody who is no worker last completed an item of the pattern
 	OthersSucceeded bool                   `protobuf:"varint,12,opt,name=others_succeeded,json=othersSucceeded,proto3" json:"others_succeeded,omitempty"` // anybody has completed one since this worker began to back off
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Feature level 5. There, probes counts those that failed, and others_t_ms is the last sign that anybody else does better.
+	Strikes       uint32         `protobuf:"varint,13,opt,name=strikes,proto3" json:"strikes,omitempty"`                                    // the different items that it has failed, where a batch counts as one
+	FirstGrantRev uint64         `protobuf:"varint,14,opt,name=first_grant_rev,json=firstGrantRev,proto3" json:"first_grant_rev,omitempty"` // of the first of them
+	BackOffRev    uint64         `protobuf:"varint,15,opt,name=back_off_rev,json=backOffRev,proto3" json:"back_off_rev,omitempty"`          // of the fifth strike
+	BackOffTMs    int64          `protobuf:"varint,16,opt,name=back_off_t_ms,json=backOffTMs,proto3" json:"back_off_t_ms,omitempty"`        // when the ride-out began
+	RanMs         int64          `protobuf:"varint,17,opt,name=ran_ms,json=ranMs,proto3" json:"ran_ms,omitempty"`                           // how long the last failure took
+	FailsAlone    bool           `protobuf:"varint,18,opt,name=fails_alone,json=failsAlone,proto3" json:"fails_alone,omitempty"`            // it has failed again after others had succeeded
+	History       *WorkerHistory `protobuf:"bytes,19,opt,name=history,proto3" json:"history,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +899,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +912,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -901,19 +999,169 @@ func (x *FailureStreak) GetOthersSucceeded() bool {
 	return false
 }
 
+func (x *FailureStreak) GetStrikes() uint32 {
+	if x != nil {
+		return x.Strikes
+	}
+	return 0
+}
+
+func (x *FailureStreak) GetFirstGrantRev() uint64 {
+	if x != nil {
+		return x.FirstGrantRev
+	}
+	return 0
+}
+
+func (x *FailureStreak) GetBackOffRev() uint64 {
+	if x != nil {
+		return x.BackOffRev
+	}
+	return 0
+}
+
+func (x *FailureStreak) GetBackOffTMs() int64 {
+	if x != nil {
+		return x.BackOffTMs
+	}
+	return 0
+}
+
+func (x *FailureStreak) GetRanMs() int64 {
+	if x != nil {
+		return x.RanMs
+	}
+	return 0
+}
+
+func (x *FailureStreak) GetFailsAlone() bool {
+	if x != nil {
+		return x.FailsAlone
+	}
+	return false
+}
+
+func (x *FailureStreak) GetHistory() *WorkerHistory {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+// WorkerHistory is what outlasts the streaks of a worker. Its successes are noted about once a second.
+type WorkerHistory struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	FirstSuccessTMs int64                  `protobuf:"varint,1,opt,name=first_success_t_ms,json=firstSuccessTMs,proto3" json:"first_success_t_ms,omitempty"` // when its first successful job began
+	LastSuccessTMs  int64                  `protobuf:"varint,2,opt,name=last_success_t_ms,json=lastSuccessTMs,proto3" json:"last_success_t_ms,omitempty"`    // when its last one ended
+	LastBeganTMs    int64                  `protobuf:"varint,3,opt,name=last_began_t_ms,json=lastBeganTMs,proto3" json:"last_began_t_ms,omitempty"`          // the latest time at which one began
+	WaitedMs        int64                  `protobuf:"varint,4,opt,name=waited_ms,json=waitedMs,proto3" json:"waited_ms,omitempty"`                          // in outages that are over
+	OutageRev       uint64                 `protobuf:"varint,5,opt,name=outage_rev,json=outageRev,proto3" json:"outage_rev,omitempty"`                       // its failures up to this rev prove nothing about their items
+	RestEndTMs      int64                  `protobuf:"varint,6,opt,name=rest_end_t_ms,json=restEndTMs,proto3" json:"rest_end_t_ms,omitempty"`                // see Release.pause_worker_ms
+	Draining        bool                   `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *WorkerHistory) Reset() {
+	*x = WorkerHistory{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerHistory) ProtoMessage() {}
+
+func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerHistory.ProtoReflect.Descriptor instead.
+func (*WorkerHistory) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *WorkerHistory) GetFirstSuccessTMs() int64 {
+	if x != nil {
+		return x.FirstSuccessTMs
+	}
+	return 0
+}
+
+func (x *WorkerHistory) GetLastSuccessTMs() int64 {
+	if x != nil {
+		return x.LastSuccessTMs
+	}
+	return 0
+}
+
+func (x *WorkerHistory) GetLastBeganTMs() int64 {
+	if x != nil {
+		return x.LastBeganTMs
+	}
+	return 0
+}
+
+func (x *WorkerHistory) GetWaitedMs() int64 {
+	if x != nil {
+		return x.WaitedMs
+	}
+	return 0
+}
+
+func (x *WorkerHistory) GetOutageRev() uint64 {
+	if x != nil {
+		return x.OutageRev
+	}
+	return 0
+}
+
+func (x *WorkerHistory) GetRestEndTMs() int64 {
+	if x != nil {
+		return x.RestEndTMs
+	}
+	return 0
+}
+
+func (x *WorkerHistory) GetDraining() bool {
+	if x != nil {
+		return x.Draining
+	}
+	return false
+}
+
 var File_fsm_pb_attempts_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/pb/attempts.proto\x12\x12raftboard.board.v1\"\xb0\x01\n" +
+	"\x15fsm/pb/attempts.proto\x12\x12raftboard.board.v1\"\xea\x01\n" +
 	"\aProcess\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x10\n" +
 	"\x03pid\x18\x02 \x01(\rR\x03pid\x12\x17\n" +
 	"\x04slot\x18\x03 \x01(\rH\x00R\x04slot\x88\x01\x01\x12\x1b\n" +
 	"\tworker_id\x18\x04 \x01(\tR\bworkerId\x12\x18\n" +
 	"\apattern\x18\x05 \x01(\tR\apattern\x12&\n" +
-	"\x0fbacks_off_alone\x18\x06 \x01(\bR\rbacksOffAloneB\a\n" +
-	"\x05_slot\"L\n" +
+	"\x0fbacks_off_alone\x18\x06 \x01(\bR\rbacksOffAlone\x128\n" +
+	"\x06policy\x18\a \x01(\v2 .raftboard.board.v1.WorkerPolicyR\x06policyB\a\n" +
+	"\x05_slot\"\x96\x01\n" +
+	"\fWorkerPolicy\x12\x14\n" +
+	"\x05slots\x18\x01 \x01(\rR\x05slots\x12#\n" +
+	"\vride_out_ms\x18\x02 \x01(\x03H\x00R\trideOutMs\x88\x01\x01\x12\x1f\n" +
+	"\vuntil_empty\x18\x03 \x01(\bR\n" +
+	"untilEmpty\x12\x1a\n" +
+	"\bdraining\x18\x04 \x01(\bR\bdrainingB\x0e\n" +
+	"\f_ride_out_ms\"L\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
@@ -939,7 +1187,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejectedB\v\n" +
 	"\t_progress\"G\n" +
 	"\x06Report\x12=\n" +
-	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xcd\x05\n" +
+	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xf8\x05\n" +
 	"\n" +
 	"AttemptLog\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -966,7 +1214,8 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"shares_key\x18\x11 \x01(\tR\tsharesKey\x12+\n" +
 	"\x11shares_generation\x18\x12 \x01(\x04R\x10sharesGeneration\x12\x1a\n" +
 	"\brejected\x18\x13 \x01(\bR\brejected\x12?\n" +
-	"\bunlisted\x18\x14 \x01(\v2#.raftboard.board.v1.UnlistedAttemptR\bunlisted\"x\n" +
+	"\bunlisted\x18\x14 \x01(\v2#.raftboard.board.v1.UnlistedAttemptR\bunlisted\x12)\n" +
+	"\x11keeps_output_t_ms\x18\x19 \x01(\x03R\x0ekeepsOutputTMs\"x\n" +
 	"\x0fUnlistedAttempt\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
 	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +
@@ -980,7 +1229,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06values\x18\x02 \x03(\x01R\x06values\"\xd5\x02\n" +
+	"\x06values\x18\x02 \x03(\x01R\x06values\"\xd1\x04\n" +
 	"\rFailureStreak\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x12\n" +
@@ -994,7 +1243,27 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x10probe_generation\x18\n" +
 	" \x01(\x04R\x0fprobeGeneration\x12\x1e\n" +
 	"\vothers_t_ms\x18\v \x01(\x03R\tothersTMs\x12)\n" +
-	"\x10others_succeeded\x18\f \x01(\bR\x0fothersSucceededB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x10others_succeeded\x18\f \x01(\bR\x0fothersSucceeded\x12\x18\n" +
+	"\astrikes\x18\r \x01(\rR\astrikes\x12&\n" +
+	"\x0ffirst_grant_rev\x18\x0e \x01(\x04R\rfirstGrantRev\x12 \n" +
+	"\fback_off_rev\x18\x0f \x01(\x04R\n" +
+	"backOffRev\x12!\n" +
+	"\rback_off_t_ms\x18\x10 \x01(\x03R\n" +
+	"backOffTMs\x12\x15\n" +
+	"\x06ran_ms\x18\x11 \x01(\x03R\x05ranMs\x12\x1f\n" +
+	"\vfails_alone\x18\x12 \x01(\bR\n" +
+	"failsAlone\x12;\n" +
+	"\ahistory\x18\x13 \x01(\v2!.raftboard.board.v1.WorkerHistoryR\ahistory\"\x89\x02\n" +
+	"\rWorkerHistory\x12+\n" +
+	"\x12first_success_t_ms\x18\x01 \x01(\x03R\x0ffirstSuccessTMs\x12)\n" +
+	"\x11last_success_t_ms\x18\x02 \x01(\x03R\x0elastSuccessTMs\x12%\n" +
+	"\x0flast_began_t_ms\x18\x03 \x01(\x03R\flastBeganTMs\x12\x1b\n" +
+	"\twaited_ms\x18\x04 \x01(\x03R\bwaitedMs\x12\x1d\n" +
+	"\n" +
+	"outage_rev\x18\x05 \x01(\x04R\toutageRev\x12!\n" +
+	"\rrest_end_t_ms\x18\x06 \x01(\x03R\n" +
+	"restEndTMs\x12\x1a\n" +
+	"\bdraining\x18\a \x01(\bR\bdrainingB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attempts_proto_rawDescOnce sync.Once
@@ -1008,33 +1277,37 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_attempts_proto_rawDescData
 }
 
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_fsm_pb_attempts_proto_goTypes = []any{
 	(*Process)(nil),         // 0: raftboard.board.v1.Process
-	(*Output)(nil),          // 1: raftboard.board.v1.Output
-	(*Count)(nil),           // 2: raftboard.board.v1.Count
-	(*AttemptReport)(nil),   // 3: raftboard.board.v1.AttemptReport
-	(*Report)(nil),          // 4: raftboard.board.v1.Report
-	(*AttemptLog)(nil),      // 5: raftboard.board.v1.AttemptLog
-	(*UnlistedAttempt)(nil), // 6: raftboard.board.v1.UnlistedAttempt
-	(*ItemCounts)(nil),      // 7: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 8: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 9: raftboard.board.v1.FailureStreak
+	(*WorkerPolicy)(nil),    // 1: raftboard.board.v1.WorkerPolicy
+	(*Output)(nil),          // 2: raftboard.board.v1.Output
+	(*Count)(nil),           // 3: raftboard.board.v1.Count
+	(*AttemptReport)(nil),   // 4: raftboard.board.v1.AttemptReport
+	(*Report)(nil),          // 5: raftboard.board.v1.Report
+	(*AttemptLog)(nil),      // 6: raftboard.board.v1.AttemptLog
+	(*UnlistedAttempt)(nil), // 7: raftboard.board.v1.UnlistedAttempt
+	(*ItemCounts)(nil),      // 8: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 9: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 10: raftboard.board.v1.FailureStreak
+	(*WorkerHistory)(nil),   // 11: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
-	1, // 0: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
-	2, // 1: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
-	3, // 2: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
-	0, // 3: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
-	1, // 4: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
-	6, // 5: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
-	2, // 6: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
-	8, // 7: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	8, // [8:8] is the sub-list for method output_type
-	8, // [8:8] is the sub-list for method input_type
-	8, // [8:8] is the sub-list for extension type_name
-	8, // [8:8] is the sub-list for extension extendee
-	0, // [0:8] is the sub-list for field type_name
+	1,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
+	2,  // 1: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
+	3,  // 2: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
+	4,  // 3: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
+	0,  // 4: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
+	2,  // 5: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
+	7,  // 6: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
+	3,  // 7: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
+	9,  // 8: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	11, // 9: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attempts_proto_init() }
@@ -1043,14 +1316,15 @@ func file_fsm_pb_attempts_proto_init() {
 		return
 	}
 	file_fsm_pb_attempts_proto_msgTypes[0].OneofWrappers = []any{}
-	file_fsm_pb_attempts_proto_msgTypes[3].OneofWrappers = []any{}
+	file_fsm_pb_attempts_proto_msgTypes[1].OneofWrappers = []any{}
+	file_fsm_pb_attempts_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

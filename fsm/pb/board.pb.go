@@ -6094,8 +6094,13 @@ type Release struct {
 	Refund           bool                   `protobuf:"varint,3,opt,name=refund,proto3" json:"refund,omitempty"`                                               // this grant does not count as an attempt (feature level 2)
 	RetryAfterMs     int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`             // the item is delayed for so long, and the grant does not count either (feature level 3)
 	IgnoreClaimLimit bool                   `protobuf:"varint,5,opt,name=ignore_claim_limit,json=ignoreClaimLimit,proto3" json:"ignore_claim_limit,omitempty"` // the attempt counts, but only the namespace's max_attempts can park the item (feature level 5)
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	Reason           string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`                                                // becomes a part of Previous.reason (feature level 5)
+	// The grant does not count, and no slot of the holder's worker gets an item for so long. If the holder is no
+	// worker, the item is delayed instead (feature level 5).
+	PauseWorkerMs int64 `protobuf:"varint,7,opt,name=pause_worker_ms,json=pauseWorkerMs,proto3" json:"pause_worker_ms,omitempty"`
+	KeepsOutput   bool  `protobuf:"varint,8,opt,name=keeps_output,json=keepsOutput,proto3" json:"keeps_output,omitempty"` // with a delay: the holder's host has the job's output, so its workers go first (feature level 5)
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Release) Reset() {
@@ -6159,6 +6164,27 @@ func (x *Release) GetRetryAfterMs() int64 {
 func (x *Release) GetIgnoreClaimLimit() bool {
 	if x != nil {
 		return x.IgnoreClaimLimit
+	}
+	return false
+}
+
+func (x *Release) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Release) GetPauseWorkerMs() int64 {
+	if x != nil {
+		return x.PauseWorkerMs
+	}
+	return 0
+}
+
+func (x *Release) GetKeepsOutput() bool {
+	if x != nil {
+		return x.KeepsOutput
 	}
 	return false
 }
@@ -11084,6 +11110,7 @@ type Previous struct {
 	InputRef      string   `protobuf:"bytes,10,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`             // the input of this attempt, as key@version, if an edit has replaced it since
 	OutdatedRefs  []string `protobuf:"bytes,11,rep,name=outdated_refs,json=outdatedRefs,proto3" json:"outdated_refs,omitempty"` // with input_ref: its partial work, which partial_refs then leaves out
 	Stopped       bool     `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                              // it ended as cancelled, but only so that the item runs again on a newer result (feature level 5)
+	BlamesItem    bool     `protobuf:"varint,13,opt,name=blames_item,json=blamesItem,proto3" json:"blames_item,omitempty"`      // it failed on a slot that succeeded right afterwards (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11198,6 +11225,13 @@ func (x *Previous) GetOutdatedRefs() []string {
 func (x *Previous) GetStopped() bool {
 	if x != nil {
 		return x.Stopped
+	}
+	return false
+}
+
+func (x *Previous) GetBlamesItem() bool {
+	if x != nil {
+		return x.BlamesItem
 	}
 	return false
 }
@@ -17540,7 +17574,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12 \n" +
 	"\textend_ms\x18\x03 \x01(\x03H\x00R\bextendMs\x88\x01\x01B\f\n" +
 	"\n" +
-	"_extend_ms\"\xa7\x01\n" +
+	"_extend_ms\"\x8a\x02\n" +
 	"\aRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -17548,7 +17582,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12\x16\n" +
 	"\x06refund\x18\x03 \x01(\bR\x06refund\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12,\n" +
-	"\x12ignore_claim_limit\x18\x05 \x01(\bR\x10ignoreClaimLimit\"\x90\x02\n" +
+	"\x12ignore_claim_limit\x18\x05 \x01(\bR\x10ignoreClaimLimit\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12&\n" +
+	"\x0fpause_worker_ms\x18\a \x01(\x03R\rpauseWorkerMs\x12!\n" +
+	"\fkeeps_output\x18\b \x01(\bR\vkeepsOutput\"\x90\x02\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18051,7 +18088,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\x8e\x03\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xaf\x03\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -18068,7 +18105,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tinput_ref\x18\n" +
 	" \x01(\tR\binputRef\x12#\n" +
 	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\x12\x18\n" +
-	"\astopped\x18\f \x01(\bR\astopped\"\xcb\r\n" +
+	"\astopped\x18\f \x01(\bR\astopped\x12\x1f\n" +
+	"\vblames_item\x18\r \x01(\bR\n" +
+	"blamesItem\"\xcb\r\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +

@@ -199,6 +199,9 @@ func (e *encoder) release(o *boardpb.Release) {
 	e.flagField(3, o.Refund)
 	e.signedField(4, o.RetryAfterMs)
 	e.flagField(5, o.IgnoreClaimLimit)
+	e.textField(6, o.Reason)
+	e.signedField(7, o.PauseWorkerMs)
+	e.flagField(8, o.KeepsOutput)
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {

@@ -229,6 +229,13 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 		e.str(p.WorkerId)
 		e.str(p.Pattern)
 		e.flag(p.BacksOffAlone)
+		if v := p.Policy; v != nil {
+			e.u64(uint64(v.Slots))
+			e.flag(v.RideOutMs != nil)
+			e.i64(v.GetRideOutMs())
+			e.flag(v.UntilEmpty)
+			e.flag(v.Draining)
+		}
 	}
 	return e.sum()
 }

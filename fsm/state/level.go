@@ -150,6 +150,8 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Usage":          9,
 	"DaySeries":      1,
 	"Previous":       12,
+	"Process":        7,
+	"FailureStreak":  13,
 	"Firing":         13,
 	"QueueRule":      11,
 	"QueueSet":       7,

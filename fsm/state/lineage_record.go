@@ -5,12 +5,15 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-const lineageTag, stoppedAttemptTag = 52, 12 // see attemptInputTag
+const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13 // see attemptInputTag
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
 	for i, p := range l.Previous {
 		if p.Stopped {
 			e.added(stoppedAttemptTag, uint64(i+1))
+		}
+		if p.BlamesItem {
+			e.added(blamingAttemptTag, uint64(i+1))
 		}
 	}
 	v := l.Lineage
@@ -33,11 +36,14 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
-	for r.has(stoppedAttemptTag) {
-		if i := r.u64() - 1; i < uint64(len(l.Previous)) {
-			l.Previous[i].Stopped = true
-		} else {
+	for stopped := r.has(stoppedAttemptTag); stopped || r.has(blamingAttemptTag); stopped = r.has(stoppedAttemptTag) {
+		switch i := r.u64() - 1; {
+		case i >= uint64(len(l.Previous)):
 			r.fail()
+		case stopped:
+			l.Previous[i].Stopped = true
+		default:
+			l.Previous[i].BlamesItem = true
 		}
 	}
 	if l.Lineage = nil; !r.has(lineageTag) {

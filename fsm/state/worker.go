@@ -27,6 +27,12 @@ func CheckProcess(p *boardpb.Process) (why string) {
 		return "the worker_id has at most 32 letters, digits, dots, dashes and underscores"
 	case (p.GetWorkerId() == "") != (p.GetPattern() == ""):
 		return "give both worker_id and pattern, or neither"
+	case p.GetPolicy() != nil && p.WorkerId == "":
+		return "only a worker has a policy, so give worker_id and pattern"
+	case p.GetPolicy().GetSlots() > 1<<16:
+		return "a worker has at most 65,536 slots"
+	case p.GetPolicy().GetRideOutMs() < 0 || p.GetPolicy().GetRideOutMs() > MaxLeaseMs:
+		return "the ride-out lasts from 0 to 24 hours"
 	case p.GetPattern() != "":
 		_, why = ParsePattern(p.Pattern)
 	}
@@ -99,6 +105,18 @@ func (b *Board) FailureStreak(l *boardpb.Loop) *boardpb.FailureStreak {
 	return v
 }
 
+// StreakNamed returns the record of a worker or of a slot, or nil. Change only a copy of it.
+func (x *Txn) StreakNamed(name string) *boardpb.FailureStreak {
+	v, _ := lookup(x, streakTable, name)
+	return v
+}
+
+// StreakNamed is that of a View.
+func (b *Board) StreakNamed(name string) *boardpb.FailureStreak {
+	v, _ := streakTable.in(b.published).get(name, b.at)
+	return v
+}
+
 // FailureStreaks calls each for all streaks but those that this Txn began.
 func (x *Txn) FailureStreaks(each func(*boardpb.FailureStreak)) {
 	streakTable.on(x.b).scan(func(worker string, _ *Record[*boardpb.FailureStreak]) bool {
@@ -109,10 +127,10 @@ func (x *Txn) FailureStreaks(each func(*boardpb.FailureStreak)) {
 	})
 }
 
-// PutFailureStreak stages a streak, or ends one that has no failures.
+// PutFailureStreak stages a streak, or ends one that has neither failures nor a history.
 func (x *Txn) PutFailureStreak(v *boardpb.FailureStreak) {
-	streakTable.put(x, v.Worker, v, v.Failures == 0)
+	streakTable.put(x, v.Worker, v, v.Failures == 0 && v.History == nil)
 }
 
-// HasAttemptRecords is false on a board where no job has reported or failed, so that claims and completions there cost no more.
+// HasAttemptRecords is false on a board where no worker has a record and no job has reported, so that claims and completions there cost no more.
 func (x *Txn) HasAttemptRecords() bool { return !isEmpty(x, logTable) || !isEmpty(x, streakTable) }

@@ -500,7 +500,11 @@ type ProcessRow struct {
 	BackingOff    bool                   `protobuf:"varint,3,opt,name=backing_off,json=backingOff,proto3" json:"backing_off,omitempty"` // it gets one item at a time, with pauses, until it completes one
 	ProbeInMs     int64                  `protobuf:"varint,4,opt,name=probe_in_ms,json=probeInMs,proto3" json:"probe_in_ms,omitempty"`  // the rest of the pause
 	LastErrorKey  string                 `protobuf:"bytes,5,opt,name=last_error_key,json=lastErrorKey,proto3" json:"last_error_key,omitempty"`
-	LastError     string                 `protobuf:"bytes,6,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"` // stored by another: show it fenced
+	LastError     string                 `protobuf:"bytes,6,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`                  // stored by another: show it fenced
+	FailingSlots  []uint32               `protobuf:"varint,7,rep,packed,name=failing_slots,json=failingSlots,proto3" json:"failing_slots,omitempty"` // those that back off; the other fields are of the first, unless the whole worker backs off
+	RestsMs       int64                  `protobuf:"varint,8,opt,name=rests_ms,json=restsMs,proto3" json:"rests_ms,omitempty"`                       // the rest of a pause that one of its jobs asked for
+	Draining      bool                   `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`                                    // it finishes its jobs and claims no more
+	RidesOutMs    int64                  `protobuf:"varint,10,opt,name=rides_out_ms,json=ridesOutMs,proto3" json:"rides_out_ms,omitempty"`           // with backing_off: so much longer it leaves last attempts alone, even if everybody fails
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -575,6 +579,34 @@ func (x *ProcessRow) GetLastError() string {
 		return x.LastError
 	}
 	return ""
+}
+
+func (x *ProcessRow) GetFailingSlots() []uint32 {
+	if x != nil {
+		return x.FailingSlots
+	}
+	return nil
+}
+
+func (x *ProcessRow) GetRestsMs() int64 {
+	if x != nil {
+		return x.RestsMs
+	}
+	return 0
+}
+
+func (x *ProcessRow) GetDraining() bool {
+	if x != nil {
+		return x.Draining
+	}
+	return false
+}
+
+func (x *ProcessRow) GetRidesOutMs() int64 {
+	if x != nil {
+		return x.RidesOutMs
+	}
+	return 0
 }
 
 // RunsQuery groups the items of a pattern by the first two segments of their keys, if they have more.
@@ -821,7 +853,7 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"shares_key\x18\x13 \x01(\tR\tsharesKey\x12!\n" +
 	"\ffailed_files\x18\x14 \x01(\rR\vfailedFiles\x12\x18\n" +
 	"\astopped\x18\x1e \x01(\bR\astoppedB\v\n" +
-	"\t_quiet_ms\"\xe5\x01\n" +
+	"\t_quiet_ms\"\xe3\x02\n" +
 	"\n" +
 	"ProcessRow\x125\n" +
 	"\aprocess\x18\x01 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\x12\x1a\n" +
@@ -831,7 +863,13 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\vprobe_in_ms\x18\x04 \x01(\x03R\tprobeInMs\x12$\n" +
 	"\x0elast_error_key\x18\x05 \x01(\tR\flastErrorKey\x12\x1d\n" +
 	"\n" +
-	"last_error\x18\x06 \x01(\tR\tlastError\"Q\n" +
+	"last_error\x18\x06 \x01(\tR\tlastError\x12#\n" +
+	"\rfailing_slots\x18\a \x03(\rR\ffailingSlots\x12\x19\n" +
+	"\brests_ms\x18\b \x01(\x03R\arestsMs\x12\x1a\n" +
+	"\bdraining\x18\t \x01(\bR\bdraining\x12 \n" +
+	"\frides_out_ms\x18\n" +
+	" \x01(\x03R\n" +
+	"ridesOutMs\"Q\n" +
 	"\tRunsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +

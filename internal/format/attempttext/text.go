@@ -89,11 +89,26 @@ func Latest(a *wirepb.AttemptRow) string {
 	return Join(Progress(a), labelled("last line: ", a.GetLastLine()))
 }
 
-// BackingOff explains a process that backs off.
-func BackingOff(p *wirepb.ProcessRow) string {
+// Trouble says why a process does not claim with all its slots, or "".
+func Trouble(p *wirepb.ProcessRow) string {
 	text := fmt.Sprintf("backs off after %d failures in a row, and gets one item at a time until it completes one", p.Failures)
+	switch {
+	case p.Draining:
+		return "drains: it finishes its jobs and claims no more"
+	case p.RestsMs > 0:
+		return "rests for another " + span(max(p.RestsMs, 1000)) + ", as one of its jobs has asked"
+	case len(p.FailingSlots) > 1:
+		text = "has the failing slots " + strings.ReplaceAll(strings.Trim(fmt.Sprint(p.FailingSlots), "[]"), " ", ", ") + "; the first " + text
+	case len(p.FailingSlots) > 0:
+		text = fmt.Sprintf("has the failing slot %d, which %s", p.FailingSlots[0], text)
+	case !p.BackingOff:
+		return ""
+	}
 	if p.ProbeInMs > 0 {
 		text += "; the next in " + span(max(p.ProbeInMs, 1000))
+	}
+	if p.RidesOutMs > 0 {
+		text += "; its ride-out ends in " + span(max(p.RidesOutMs, 1000))
 	}
 	return text + labelled("; it last failed ", p.LastErrorKey) + labelled(": ", brief(p.LastError))
 }

@@ -34,6 +34,12 @@ func Process(p *boardpb.Process) Object {
 func processRow(row *wirepb.ProcessRow) Object {
 	o := Obj("process", Process(row.Process), "failures", row.Failures, "backing_off", row.BackingOff)
 	o.AddSet("probe_in_ms", row.ProbeInMs)
+	o.AddSet("rides_out_ms", row.RidesOutMs)
+	if len(row.FailingSlots) > 0 {
+		o.Add("failing_slots", row.FailingSlots)
+	}
+	o.AddSet("rests_ms", row.RestsMs)
+	o.AddSet("draining", row.Draining)
 	o.AddSet("last_error_key", row.LastErrorKey)
 	o.AddSet("last_error", row.LastError)
 	return o

@@ -17,10 +17,8 @@ const processesPerName = 100
 
 // Process is one that has active loops.
 type Process struct {
-	Place                   *boardpb.Process // without a slot
-	Failures                uint32
-	BackingOff              bool
-	ProbeInMs               int64
+	Place *boardpb.Process // without a slot
+	attempts.Health
 	LastErrorKey, LastError string
 }
 
@@ -39,10 +37,9 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 			return
 		}
 		seen[id] = true
-		streak := b.FailureStreak(l)
-		p := Process{Place: proto.CloneOf(l.Process), Failures: streak.GetFailures()}
+		p := Process{Place: proto.CloneOf(l.Process), Health: crew.HealthOf(l)}
 		p.Place.Slot = nil
-		p.BackingOff, p.ProbeInMs = crew.BackOff(l)
+		streak := p.Streak
 		if keys := streak.GetKeys(); len(keys) > 0 && items.Match(keys[len(keys)-1]) {
 			p.LastErrorKey = keys[len(keys)-1]
 			for _, attempt := range b.Lease(p.LastErrorKey).GetPrevious() {
@@ -63,8 +60,8 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 }
 
 func (p Process) urgency() uint32 {
-	if p.BackingOff {
-		return p.Failures
+	if p.BacksOff || len(p.FailingSlots) > 0 {
+		return p.Streak.Failures
 	}
 	return 0
 }

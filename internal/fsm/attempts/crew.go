@@ -3,26 +3,15 @@ package attempts
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
 const (
-	suspectAfter   = 5 // different items that a worker has failed in a row
-	firstPauseMs   = 1000
-	longestPauseMs = 60_000
-	// While nobody else has completed an item, the others may hang and the items may be bad.
-	pauseBeforeSuccessMs = 4000
-
-	// A failed item waits so long for a better worker. Its last attempt waits longer, because the others may be
-	// busy with long jobs while a broken machine is always free.
-	retryWaitMs       = 30_000
-	lastAttemptWaitMs = 3_600_000
+	firstPauseMs     = 1000
+	longestPauseMs   = 60_000
+	defaultRideOutMs = 1_800_000 // at most
 )
-
-func isSuspect(s *boardpb.FailureStreak) bool { return len(s.GetKeys()) >= suspectAfter }
 
 // Crew is the workers of a board. It lists them only when it has to, and holds for one decision or one read.
 type Crew struct {
@@ -33,18 +22,47 @@ type Crew struct {
 type member struct {
 	loop    *boardpb.Loop
 	pattern state.Pattern
-	suspect bool
+	record  *boardpb.FailureStreak
+	unfit   bool // nobody should wait for it: it fails or rests
+}
+
+// list leaves out the workers that drain.
+func (c *Crew) list() []member {
+	if c.members == nil {
+		c.Board.Workers(func(l *boardpb.Loop) {
+			if s := c.Board.FailureStreak(l); !s.GetHistory().GetDraining() {
+				c.members = append(c.members, member{l, patternOf(l.Process.Pattern), s, failsEverywhere(c.Board, l) || restsMs(c.Board, s) > 0})
+			}
+		})
+	}
+	return c.members
+}
+
+func restsMs(b Board, s *boardpb.FailureStreak) int64 {
+	return max(0, s.GetHistory().GetRestEndTMs()-b.T())
+}
+
+func failsEverywhere(b Board, worker *boardpb.Loop) bool {
+	if !b.AtLevel(state.Level5) {
+		return isSuspect(b.FailureStreak(worker))
+	}
+	return isFailing(b.FailureStreak(worker)) || slotsOf(worker) > 0 && !hasSlotBelow(b, worker, backOffAfter)
+}
+
+// hasSlotBelow tells whether a slot of a worker has failed fewer items in a row.
+func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
+	for slot := range slotsOf(worker) {
+		if b.StreakNamed(slotName(worker, slot)).GetStrikes() < strikes {
+			return true
+		}
+	}
+	return false
 }
 
 // find returns a worker that fits and may take an item, or nil.
 func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
-	if c.members == nil {
-		c.Board.Workers(func(l *boardpb.Loop) {
-			c.members = append(c.members, member{l, patternOf(l.Process.Pattern), isSuspect(c.Board.FailureStreak(l))})
-		})
-	}
 	item := c.Board.Lease(key)
-	for _, m := range c.members {
+	for _, m := range c.list() {
 		if fits(m) && m.pattern.Match(key) && item.MayGoTo(m.loop.Principal) {
 			return m.loop
 		}
@@ -55,70 +73,124 @@ func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
 // Serves tells whether any worker takes an item.
 func (c *Crew) Serves(key string) bool { return c.find(key, func(member) bool { return true }) != nil }
 
-// BackOff tells whether a worker gets only one item at a time, and how long it must still pause.
-func (c *Crew) BackOff(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
-	s, now := c.Board.FailureStreak(worker), c.Board.T()
-	if !isSuspect(s) {
-		return false, 0
-	}
-	agentSucceeded := s.OthersTMs > 0 && now-s.OthersTMs < longestPauseMs
-	if !worker.Process.BacksOffAlone && !agentSucceeded && c.find(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.suspect }) == nil {
-		return false, 0 // nobody does better, so the items are to blame
-	}
-	longest := int64(pauseBeforeSuccessMs)
-	if s.OthersSucceeded || worker.Process.BacksOffAlone {
-		longest = longestPauseMs
-	}
-	return true, max(0, s.TMs+min(int64(firstPauseMs)<<min(s.Probes, 16), longest)-now)
-}
-
-// Probing tells whether a worker still holds the one item that it got while it backed off.
-func (c *Crew) Probing(worker *boardpb.Loop) bool {
-	s := c.Board.FailureStreak(worker)
-	l := c.Board.Lease(s.GetProbeKey())
-	return l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == s.GetProbeGeneration()
-}
-
-// NoteProbe records the grant to a worker that backs off.
-func NoteProbe(x *state.Txn, worker *boardpb.Loop, granted *boardpb.Result) {
-	s := proto.CloneOf(x.FailureStreak(worker))
-	s.Probes, s.ProbeKey, s.ProbeGeneration = s.Probes+1, granted.Key, granted.Generation
-	x.PutFailureStreak(s)
-}
-
-// LeavesTo returns a better worker for which this one passes over an item, or nil, and for how much longer.
-// The limits are those of the item's attempts, where 0 is none.
-func (c *Crew) LeavesTo(worker *boardpb.Loop, key string, limits ...uint32) (better *boardpb.Loop, waitMs int64) {
-	l := c.Board.Lease(key)
-	failed := failuresOf(c.Board, l)
-	if len(failed) == 0 {
-		return nil, 0
-	}
-	streak, until := c.Board.FailureStreak(worker), failed[0].RetryTMs+retryWaitMs
-	if l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED && slices.ContainsFunc(limits, func(limit uint32) bool { return limit > 0 && used(l)+1 >= limit }) {
-		until = failed[0].RetryTMs + lastAttemptWaitMs
-		if isSuspect(streak) { // in a long queue all items have waited that long, and each probe would park one
-			until = max(until, streak.TMs+lastAttemptWaitMs)
+// Condition counts the workers that serve a pattern, those of them that rest, and those of the others that fail on all slots.
+func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
+	for _, m := range c.list() {
+		if !m.pattern.Overlaps(items) {
+			continue
+		}
+		if serving++; restsMs(c.Board, m.record) > 0 {
+			resting++
+		} else if m.unfit {
+			failing++
 		}
 	}
-	mine := member{loop: worker, suspect: isSuspect(streak)}.risk(failed)
-	if mine == 0 || c.Board.T() >= until {
-		return nil, 0
-	}
-	return c.find(key, func(m member) bool { return !m.suspect && m.risk(failed) < mine }), until - c.Board.T()
+	return serving, failing, resting
 }
 
-// risk ranks how likely a worker is to fail an item again.
-func (m member) risk(failed []*boardpb.AttemptLog) int {
-	switch p := m.loop.Process; {
-	case m.suspect:
-		return 3
-	case slices.ContainsFunc(failed, func(f *boardpb.AttemptLog) bool { return f.Process.WorkerId == p.WorkerId }):
-		return 2
-	case slices.ContainsFunc(failed, func(f *boardpb.AttemptLog) bool { return f.Process.Host == p.Host }):
-		return 1
+// rideOutMs is how long a worker waits while everybody fails. Without many failed items, bad ones are likelier than
+// an outage. It then waits only if its user has asked for that, and a run that is to end waits only briefly.
+func (c *Crew) rideOutMs(worker *boardpb.Loop, manyFailed bool) int64 {
+	policy, h := worker.Process.Policy, c.Board.FailureStreak(worker).GetHistory()
+	earned := h.GetLastSuccessTMs() - h.GetFirstSuccessTMs() - h.GetWaitedMs()
+	if policy.GetUntilEmpty() {
+		earned = earned/10 - h.GetWaitedMs()
 	}
-	return 0
+	switch {
+	case manyFailed && !setsRideOut(worker):
+		return min(earned, defaultRideOutMs)
+	case !manyFailed && policy.GetUntilEmpty():
+		return min(earned, policy.GetRideOutMs())
+	}
+	return policy.GetRideOutMs()
+}
+
+func setsRideOut(worker *boardpb.Loop) bool {
+	return worker.Process.Policy != nil && worker.Process.Policy.RideOutMs != nil
+}
+
+// rideOutLeftMs is for a failing slot or worker. One that has seen others do better is patient even if it has never succeeded.
+func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int64 {
+	ms := c.rideOutMs(worker, true)
+	if s.OthersTMs > 0 && !setsRideOut(worker) {
+		ms = defaultRideOutMs
+	}
+	return max(0, max(s.BackOffTMs, s.OthersTMs)+ms-c.Board.T())
+}
+
+// spares tells whether a slot or a worker is failing while there is hope for an item: in the end of an outage, or in somebody else.
+func (c *Crew) spares(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {
+	return isFailing(s) && (c.rideOutLeftMs(worker, s) > 0 || s.History == nil && hasSlotBelow(c.Board, worker, backOffAfter) ||
+		c.find(key, func(m member) bool { return !m.unfit }) != nil)
+}
+
+func (c *Crew) backsOff(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {
+	return isFailing(s) && worker.Process.BacksOffAlone || c.spares(worker, s, key)
+}
+
+// manyFailed tells whether the workers of an item have together failed as many items as make one back off.
+func (c *Crew) manyFailed(key string) bool {
+	var failed []string
+	return c.find(key, func(m member) bool {
+		for _, other := range m.record.GetKeys() {
+			if !m.record.FailsAlone && m.pattern.Match(key) && !slices.Contains(failed, other) {
+				failed = append(failed, other)
+			}
+		}
+		return len(failed) >= backOffAfter
+	}) != nil
+}
+
+func (c *Crew) runningProbe(s *boardpb.FailureStreak) *boardpb.Lease {
+	if l := c.Board.Lease(s.ProbeKey); l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == s.ProbeGeneration {
+		return l
+	}
+	return nil
+}
+
+// pauseMs is the time until the next probe. One that outlasts the failures is likely to succeed, so the next need not wait for its end.
+func (c *Crew) pauseMs(s *boardpb.FailureStreak, longestMs int64) int64 {
+	from := s.TMs
+	if l := c.runningProbe(s); l != nil {
+		from = l.AcquiredTMs + max(2*s.RanMs, askAgainMs)
+	}
+	if s.Probes > 0 {
+		from += min(int64(firstPauseMs)<<min(s.Probes-1, 16), longestMs)
+	}
+	return max(0, from-c.Board.T())
+}
+
+// Health says how a worker fares, for those who watch it.
+type Health struct {
+	Streak                       *boardpb.FailureStreak // of the worker if that backs off or no slot does, else of the first such slot
+	BacksOff, Draining           bool
+	FailingSlots                 []uint32 // unless the whole worker backs off
+	PauseMs, RidesOutMs, RestsMs int64
+}
+
+// HealthOf takes any loop of a worker.
+func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
+	s := c.Board.FailureStreak(worker)
+	h := Health{Streak: s, Draining: s.GetHistory().GetDraining(), RestsMs: restsMs(c.Board, s)}
+	if !c.Board.AtLevel(state.Level5) {
+		h.BacksOff, h.PauseMs = c.backOffAtLevel4(worker)
+		return h
+	}
+	backsOff := func(s *boardpb.FailureStreak) bool {
+		return len(s.GetKeys()) > 0 && c.backsOff(worker, s, s.Keys[len(s.Keys)-1])
+	}
+	if h.BacksOff = backsOff(s); h.BacksOff {
+		h.PauseMs, h.RidesOutMs = c.pauseMs(s, longestPauseMs), c.rideOutLeftMs(worker, s)
+		return h
+	}
+	for slot := range slotsOf(worker) {
+		if s := c.Board.StreakNamed(slotName(worker, slot)); backsOff(s) {
+			if h.FailingSlots = append(h.FailingSlots, slot); len(h.FailingSlots) == 1 {
+				h.Streak, h.PauseMs = s, c.pauseMs(s, longestPauseMs)
+			}
+		}
+	}
+	return h
 }
 
 // WorksOn tells whether a worker takes any item of a pattern.

@@ -1,11 +1,6 @@
 package attempts
 
 import (
-	"slices"
-	"strings"
-
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -14,13 +9,14 @@ import (
 type Ending struct {
 	Cause        boardpb.EndedBy
 	Failed       bool // the worker or its machine may be to blame
+	KeepsOutput  bool
 	RetryAfterMs int64
 }
 
 // End notes the end of an attempt. A completion that has reported nothing leaves no record.
 func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	completed := e.Cause == boardpb.EndedBy_ENDED_BY_COMPLETED
-	if completed && !x.HasAttemptRecords() || state.IsLock(l.Key) {
+	if completed && !x.HasAttemptRecords() && !x.AtLevel(state.Level5) || state.IsLock(l.Key) {
 		return
 	}
 	loop := x.Loop(l.Loop)
@@ -32,78 +28,42 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 		log := changedLog(x, granted, Listed(l)[0])
 		if log.Ended = true; e.Failed {
 			log.RetryTMs = x.T() + e.RetryAfterMs
+		} else if e.KeepsOutput {
+			log.KeepsOutputTMs = x.T() + e.RetryAfterMs
 		}
 		x.PutAttemptLog(log)
 	}
-	switch isWorker := loop.GetProcess().GetWorkerId() != ""; {
-	case completed:
-		if isWorker {
-			endStreak(x, loop)
-		}
-		noteSuccess(x, l.Key, isWorker)
-	case e.Failed && isWorker:
-		extendStreak(x, l, loop)
+	switch {
+	case !x.AtLevel(state.Level5):
+		endAtLevel4(x, l, loop, e)
+	case completed && isLivingWorker(x, loop):
+		recordSuccess(x, l, loop)
+	case completed && x.HasAttemptRecords():
+		encourage(x, x.T(), func(s *boardpb.FailureStreak) bool { return couldTake(s, l) })
+	case e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED, e.Cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED: // the worker was killed or cut off
+	case e.Failed && isLivingWorker(x, loop):
+		recordFailure(x, l, loop)
 	}
 }
 
-// LoopEnded forgets the failures of a worker whose last loop this Txn has ended, or given to another process.
-func LoopEnded(x *state.Txn, loop *boardpb.Loop) {
-	if x.FailureStreak(loop) != nil && x.ActiveLoopOf(state.WorkerOf(loop)) == nil {
-		endStreak(x, loop)
-	}
-}
-
-func endStreak(x *state.Txn, loop *boardpb.Loop) {
-	if s := x.FailureStreak(loop); s != nil {
-		x.PutFailureStreak(&boardpb.FailureStreak{Worker: s.Worker})
-	}
-}
-
-// noteSuccess tells the failing workers that an item of their queue can be done. They keep the time only for agents,
-// scripts and older workers, which the board does not know to serve a queue.
-func noteSuccess(x *state.Txn, key string, byWorker bool) {
-	x.FailureStreaks(func(s *boardpb.FailureStreak) {
-		timeIsOld := !byWorker && (s.OthersTMs == 0 || x.T()-s.OthersTMs >= firstPauseMs)
-		if (timeIsOld || isSuspect(s) && !s.OthersSucceeded) && patternOf(s.Pattern).Match(key) {
-			s = proto.CloneOf(s)
-			if s.OthersSucceeded = isSuspect(s); timeIsOld {
-				s.OthersTMs = x.T()
-			}
-			x.PutFailureStreak(s)
-		}
-	})
-}
-
-func extendStreak(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
-	s := proto.CloneOf(x.FailureStreak(loop))
-	if s == nil {
-		s = &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern}
-	}
-	sameBatch := s.Loop == loop.Id && l.Rev < s.Rev // one bad item can take all others with it
-	badItem := slices.ContainsFunc(failuresOf(x, l), func(f *boardpb.AttemptLog) bool { return f.Process.GetHost() != loop.Process.Host })
-	if (sameBatch || badItem) && !isSuspect(s) {
-		return
-	}
-	s.Keys = append(slices.DeleteFunc(s.Keys, func(key string) bool { return key == l.Key }), strings.Clone(l.Key))
-	s.Keys = s.Keys[max(0, len(s.Keys)-suspectAfter):]
-	s.Failures, s.Loop, s.Rev, s.TMs = s.Failures+1, loop.Id, x.Rev(), x.T()
-	x.PutFailureStreak(s)
-}
-
-// failuresOf lists the records of an item's failed attempts, the newest first. It stops where the count of attempts
+// sinceRetry lists the ended attempts of an item, the newest first. It stops where the count of attempts
 // began anew, because whoever retries an item has mended what failed before.
-func failuresOf(b Board, l *boardpb.Lease) (failed []*boardpb.AttemptLog) {
-	left := used(l)
+func sinceRetry(l *boardpb.Lease) []*boardpb.Previous {
+	left, n := used(l), 0
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		left -= min(left, 1)
 	}
-	for _, p := range l.Previous {
-		if left == 0 {
-			break
-		}
-		if p.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
+	for ; n < len(l.Previous) && left > 0; n++ {
+		if l.Previous[n].EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
 			left--
 		}
+	}
+	return l.Previous[:n]
+}
+
+// failuresOf lists the records of those that failed.
+func failuresOf(b Board, l *boardpb.Lease) (failed []*boardpb.AttemptLog) {
+	for _, p := range sinceRetry(l) {
 		if log := b.AttemptLog(l.Key, p.Generation); log.GetRetryTMs() > 0 && log.Process != nil {
 			failed = append(failed, log)
 		}

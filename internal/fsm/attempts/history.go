@@ -9,6 +9,8 @@ import (
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
 type Board interface {
 	T() int64
+	AtLevel(level uint32) bool
+	StreakNamed(name string) *boardpb.FailureStreak
 	Lease(key string) *boardpb.Lease
 	Loop(id string) *boardpb.Loop
 	AttemptLog(key string, generation uint64) *boardpb.AttemptLog

@@ -46,12 +46,21 @@ func openLoop(q *request, in *struct {
 		WorkerID string `json:"worker_id" doc:"The same in all loops of a worker, and new at each start; at most 32 characters, as in host. It needs pattern."`
 		Pattern  string `json:"pattern" doc:"The items that the worker takes. Its claims may then answer left_to_others or backing_off."`
 		Alone    bool   `json:"backs_off_alone" doc:"Back off after a series of failures even if no other worker does better."`
+		Policy   *struct {
+			Slots      uint32 `json:"slots" doc:"From 2 on, each slot is judged by itself. After the answer left_to_other_slots, let the other idle slots claim."`
+			RideOut    *int64 `json:"ride_out_ms" doc:"How long last attempts wait while everybody fails. Claims may then answer riding_out."`
+			UntilEmpty bool   `json:"until_empty" doc:"The worker ends with its queue, which shortens the default of ride_out_ms."`
+			Draining   bool   `json:"draining" doc:"The whole worker claims nothing more, so no item waits for it."`
+		} `json:"policy" doc:"How the board treats the worker when its jobs fail. It is refused below feature level 5."`
 	} `json:"process" doc:"Where the loop's holder runs. Below feature level 4 it is left out."`
 }) (jsonform.Object, error) {
 	op := &boardpb.LoopOpen{Nonce: in.Nonce, TtlMs: in.TTL, Label: in.Label, ParentLoop: in.Parent}
 	if p := in.Process; p != nil {
 		op.Process = p.message()
 		op.Process.WorkerId, op.Process.Pattern, op.Process.BacksOffAlone = p.WorkerID, p.Pattern, p.Alone
+		if v := p.Policy; v != nil {
+			op.Process.Policy = &boardpb.WorkerPolicy{Slots: v.Slots, RideOutMs: v.RideOut, UntilEmpty: v.UntilEmpty, Draining: v.Draining}
+		}
 	}
 	return written(lease.OpenLoop(q.ctx, q.board, op))
 }

@@ -11,6 +11,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/stepkey"
 	"raftboard/internal/network/inprocess"
 )
@@ -89,8 +90,7 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 		}
 		return err == nil && len(got.Grants) == 0, err
 	})
-	passedOver := got.Missing.GetField() == boardpb.FieldLeftToOthers || got.Missing.GetField() == boardpb.FieldBackingOff
-	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 || passedOver {
+	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 || leaseinfo.PassedOver(got.Missing) {
 		return got, err
 	}
 	return ls.awaitBatch(ctx, who, req, count)

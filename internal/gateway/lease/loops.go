@@ -110,7 +110,7 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boardpb.Result, error) {
 	res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 	// A key seems reused if its first try arrived before the level rose.
-	if op.Process != nil && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
+	if op.Process != nil && op.Process.Policy == nil && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
 		plain := proto.CloneOf(op)
 		plain.Process = nil
 		return OpenLoop(ctx, b, plain)

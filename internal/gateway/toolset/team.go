@@ -48,8 +48,8 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 	var failing, here, gone lines
 	for _, row := range who.GetRows() {
 		for _, p := range row.Processes {
-			if p.BackingOff { // also under the caller's own name, which a lead may share with its workers
-				failing.add("- %s on %s %s", row.Name, attempttext.Where(p.Process), attempttext.BackingOff(p))
+			if p.BackingOff || len(p.FailingSlots) > 0 || p.RestsMs > 0 { // also under the caller's own name, which a lead may share with its workers
+				failing.add("- %s on %s %s", row.Name, attempttext.Where(p.Process), attempttext.Trouble(p))
 			}
 		}
 		if row.Status == "gone" && row.Name != me {

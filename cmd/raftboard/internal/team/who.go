@@ -73,7 +73,7 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 	return out.Print(render.View{Table: processes})
 }
 
-// processTable has a row for each running attempt, and for each process that backs off or has no such row.
+// processTable has a row for each running attempt, and for each process that is in trouble or has no such row.
 func processTable(names []*wirepb.WhoRow) *render.Table {
 	t := &render.Table{Title: "\nProcesses:", Columns: slices.Concat(render.Cols("NAME"), cli.ProcessColumns(), render.Cols("AGE", "ITEM", "NOTE"))}
 	for _, name := range names {
@@ -86,8 +86,8 @@ func processTable(names []*wirepb.WhoRow) *render.Table {
 			note.Text = "claims lists any items of this one"
 		}
 		for _, row := range name.Processes {
-			if row.BackingOff {
-				add(row.Process, nil, "", render.Cell{Text: attempttext.BackingOff(row), Style: render.Bad})
+			if trouble := attempttext.Trouble(row); trouble != "" {
+				add(row.Process, nil, "", render.Cell{Text: trouble, Style: render.Bad})
 			} else if !slices.ContainsFunc(name.Running, func(running *wirepb.AttemptRow) bool {
 				return running.Process.GetHost() == row.Process.GetHost() && running.Process.GetPid() == row.Process.GetPid()
 			}) {

@@ -133,7 +133,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 
 // trouble warns of what the worker survives. In an outage every slot reports the same each second.
 func (d *workDisplay) trouble(err error) {
-	if e, is := errors.AsType[*client.Error](err); is && e.Result.GetField() == boardpb.FieldBackingOff { // the summary does not show it
+	if e, is := errors.AsType[*client.Error](err); is && (e.Result.GetField() == boardpb.FieldBackingOff || e.Result.GetField() == boardpb.FieldRidingOut) { // the summary does not show it
 		d.sayLost("warning: " + e.Result.Message)
 	} else if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
 		if d.warnedAt == nil {

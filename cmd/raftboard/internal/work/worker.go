@@ -102,6 +102,8 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("-j 4; start several workers for more", "--jobs %d is not between 1 and %d", opts.Concurrency, maxJobs)
 			case c.Flags().Changed("retry-after") && (opts.RetryAfter <= 0 || opts.RetryAfter > state.MaxLeaseMs*time.Millisecond):
 				return exitcode.Usagef("--retry-after 1ms retries at once", "--retry-after %v is not between 1ms and 24h", opts.RetryAfter)
+			case opts.RideOut < 0 || opts.RideOut > 24*time.Hour:
+				return exitcode.Usagef("--ride-out 30m", "--ride-out %v is not between 0 and 24h", opts.RideOut)
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
 			}
@@ -123,6 +125,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("give --require-finish, and leave --prompt on", "--instruction is a part of an agent's prompt")
 			case runner.Text && runner.RequireFinish:
 				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
+			}
+			if c.Flags().Changed("ride-out") && opts.RideOut == 0 {
+				opts.RideOut = -1
 			}
 			opts.BackOffAlone = runner.RequireFinish
 			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1]) || git.Name != ""
@@ -157,6 +162,8 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0,
 		"park an item after this many attempts; 0 leaves that to the namespace (default: the namespace's max_attempts, or 3)")
 	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "wait this long before retrying a failed item (default: 1s, doubling up to 5m)")
+	c.Flags().DurationVar(&opts.RideOut, "ride-out", 0,
+		"while all jobs fail, wait this long before parking items (default: as long as jobs have succeeded, a tenth with --until-empty, at most 30m)")
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)

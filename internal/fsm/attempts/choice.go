@@ -1,0 +1,259 @@
+package attempts
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	// askAgainMs is the pause of a worker that passes over ready items. It does not wait in line, because no change of
+	// an item would tell the board that the time is up or that the better worker has left.
+	askAgainMs = 500
+	// An item that has arrived since the last failure may be of another kind, so it waits for no longer pause.
+	arrivalPauseMs = 2000
+
+	// A failed item waits so long for a better worker. Its last attempt waits longer, because the others may be
+	// busy with long jobs while a broken machine is always free.
+	retryWaitMs       = 30_000
+	lastAttemptWaitMs = 3_600_000
+)
+
+// Claim is a claim_next of a worker. Without Spaces, it can only get the First ready item.
+type Claim struct {
+	Op       *boardpb.ClaimNext
+	First    string
+	Pattern  state.Pattern
+	Spaces   []*state.Space
+	Claimant string
+}
+
+func (claim Claim) firstExcept(x *state.Txn, skip func(key string) bool) string {
+	if !skip(claim.First) {
+		return claim.First
+	}
+	return x.FirstClaimableExcept(claim.Pattern, claim.Spaces, claim.Claimant, claim.Op.After, skip)
+}
+
+func isTried(l *boardpb.Lease) bool {
+	return used(l) > 0 && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED
+}
+
+// isLast tells whether an item has one of several attempts left.
+func (claim Claim) isLast(x *state.Txn, key string) bool {
+	l := x.Lease(key)
+	reaches := func(limit uint32) bool { return limit > 0 && used(l)+1 >= limit }
+	return isTried(l) && (reaches(claim.Op.MaxAttempts) || reaches(x.Space(key).MaxAttempts))
+}
+
+// Choice is the item for a claim. Without a Key, it says why there is none and when to ask again.
+type Choice struct {
+	Key, Why string
+	PauseMs  int64
+	probes   []*boardpb.FailureStreak // of the worker and the slot, if they back off
+}
+
+// Granted records a probe.
+func (c Choice) Granted(x *state.Txn, generation uint64) {
+	for _, s := range c.probes {
+		s = proto.CloneOf(s)
+		if s.ProbeKey, s.ProbeGeneration = c.Key, generation; !x.AtLevel(state.Level5) {
+			s.Probes++
+		}
+		x.PutFailureStreak(s)
+	}
+}
+
+// Choose decides the claim of the command's loop.
+func Choose(x *state.Txn, claim Claim) Choice {
+	loop := x.Loop(x.Command().Loop)
+	if !x.AtLevel(state.Level5) {
+		return chooseAtLevel4(x, loop, claim)
+	}
+	worker, slot := x.FailureStreak(loop), slotStreak(x, loop)
+	if ms := restsMs(x, worker); ms > 0 {
+		return Choice{Why: boardpb.FieldLeftToOthers, PauseMs: ms}
+	}
+	if !isFailing(worker) && !isFailing(slot) && len(x.Lease(claim.First).Previous) == 0 {
+		return Choice{Key: claim.First}
+	}
+	c := &chooser{Crew: Crew{Board: x}, Choice: Choice{Why: boardpb.FieldLeftToOthers, PauseMs: askAgainMs}, x: x, loop: loop, claim: claim}
+	// A slot whose last job has succeeded goes on: among many slots, five bad items in a row are common.
+	if (slot != nil || slotsOf(loop) == 0) && c.backsOff(loop, worker, claim.First) {
+		c.probes = append(c.probes, worker)
+	}
+	if c.backsOff(loop, slot, claim.First) {
+		c.probes = append(c.probes, slot)
+	}
+	if len(c.probes) > 0 {
+		c.chooseProbe()
+	} else {
+		c.Key = claim.firstExcept(x, c.skips)
+	}
+	return c.Choice
+}
+
+type chooser struct {
+	Crew
+	Choice
+	x     *state.Txn
+	loop  *boardpb.Loop
+	claim Claim
+}
+
+func (c *chooser) skips(key string) bool {
+	why := c.WaitOf(c.loop, c.x.Lease(key), c.claim.isLast(c.x, key)).Why
+	if why != "" && c.Why != boardpb.FieldLeftToOtherSlots && (why != boardpb.FieldRidingOut || setsRideOut(c.loop)) {
+		c.Why = why
+	}
+	return why != ""
+}
+
+// chooseProbe takes the item that has most attempts left and is least like the failed ones, and among equals the last in line.
+func (c *chooser) chooseProbe() {
+	s := c.probes[len(c.probes)-1]
+	arrived := func(l *boardpb.Lease) bool {
+		return !isTried(l) && l.Rev > s.Rev && !s.FailsAlone && !c.loop.Process.BacksOffAlone
+	}
+	var best *boardpb.Lease
+	var bestRank [3]int
+	consider := func(key string) {
+		l, rank := c.x.Lease(key), [3]int{1, 0, likeness(key, s.Keys)}
+		if isTried(l) {
+			rank[1] = int(used(l))
+		} else if arrived(l) {
+			rank[0] = 0
+		}
+		// A broken slot would otherwise bring every item of a long run to its last attempt.
+		if (best == nil || slices.Compare(rank[:], bestRank[:]) <= 0) && (!s.FailsAlone || !isTried(l) || !c.spares(c.loop, s, key)) && !c.skips(key) {
+			best, bestRank = l, rank
+		}
+	}
+	consider(c.claim.First)
+	c.x.SampleClaimable(c.claim.Pattern, c.claim.Spaces, c.claim.Claimant, c.claim.Op.After, consider)
+	longestMs := int64(longestPauseMs)
+	if best != nil && arrived(best) {
+		longestMs = arrivalPauseMs
+	}
+	for _, s := range c.probes {
+		if s.History == nil {
+			c.Why = boardpb.FieldLeftToOtherSlots
+		} else if best != nil || c.Why == boardpb.FieldLeftToOthers {
+			c.Why = boardpb.FieldBackingOff
+		}
+		if ms := c.pauseMs(s, longestMs); ms > 0 {
+			if c.runningProbe(s) == nil {
+				c.PauseMs = ms
+			}
+			return
+		}
+	}
+	c.Key = best.GetKey()
+}
+
+// likeness is the length of the longest prefix that a key shares with any of the others.
+func likeness(key string, others []string) (most int) {
+	for _, other := range others {
+		n := 0
+		for n < min(len(key), len(other)) && key[n] == other[n] {
+			n++
+		}
+		most = max(most, n)
+	}
+	return most
+}
+
+// Wait is why a slot leaves a ready item alone, and for how much longer at most, where 0 is unknown. It is empty if the slot takes the item.
+type Wait struct {
+	Why         string        // a value of Result.Field
+	For         *boardpb.Loop // a better worker, or nil
+	KeepsOutput bool          // that worker's host has the job's output
+	Ms          int64
+}
+
+// WaitOf judges one item for the slot of a loop. last says that a failure would park it.
+func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
+	if len(l.Previous) == 0 {
+		return Wait{}
+	}
+	now := c.Board.T()
+	if log := c.Board.AttemptLog(l.Key, l.Previous[0].Generation); log.GetKeepsOutputTMs() > 0 && now < log.KeepsOutputTMs+lastAttemptWaitMs {
+		if log.Process.GetHost() == loop.Process.Host {
+			return Wait{}
+		}
+		if keeper := c.find(l.Key, func(m member) bool { return !m.unfit && m.loop.Process.Host == log.Process.GetHost() }); keeper != nil {
+			return Wait{Why: boardpb.FieldLeftToOthers, For: keeper, KeepsOutput: true, Ms: log.KeepsOutputTMs + lastAttemptWaitMs - now}
+		}
+	}
+	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !last || !isTried(l) || !c.Board.AtLevel(state.Level5) {
+		return w
+	}
+	worker, slot := c.Board.FailureStreak(loop), slotStreak(c.Board, loop)
+	if c.spares(loop, worker, l.Key) {
+		return Wait{Why: boardpb.FieldRidingOut, Ms: c.rideOutLeftMs(loop, worker)}
+	}
+	if c.spares(loop, slot, l.Key) {
+		return Wait{Why: boardpb.FieldLeftToOtherSlots}
+	}
+	failure := lastFailure(l)
+	if failure == nil || isBlamed(l) {
+		return Wait{}
+	}
+	if !isFailing(worker) && worker.GetHistory().GetLastBeganTMs() < failure.EndedTMs {
+		if ms := failure.EndedTMs + c.rideOutMs(loop, c.manyFailed(l.Key)) - now; ms > 0 {
+			return Wait{Why: boardpb.FieldRidingOut, Ms: ms}
+		}
+	}
+	doubtful := slot.GetFailures() > 1 || slices.Contains(slot.GetKeys(), l.Key) // after an outage, each slot has failed once
+	if ms := failure.EndedTMs + lastAttemptWaitMs - now; ms > 0 && doubtful && hasSlotBelow(c.Board, loop, 1) {
+		return Wait{Why: boardpb.FieldLeftToOtherSlots, Ms: ms}
+	}
+	return Wait{}
+}
+
+// lastFailure returns the newest attempt whose job failed, or nil.
+func lastFailure(l *boardpb.Lease) *boardpb.Previous {
+	for _, p := range sinceRetry(l) {
+		if p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
+			return p
+		}
+	}
+	return nil
+}
+
+// leavesToWorker looks for a worker that is less likely to fail an item again.
+func (c *Crew) leavesToWorker(worker *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
+	failed := failuresOf(c.Board, l)
+	if len(failed) == 0 {
+		return Wait{}
+	}
+	me, until := member{loop: worker, unfit: failsEverywhere(c.Board, worker)}, failed[0].RetryTMs+retryWaitMs
+	if last && isTried(l) {
+		until = failed[0].RetryTMs + lastAttemptWaitMs
+		if me.unfit { // in a long queue all items have waited that long
+			until = max(until, c.Board.FailureStreak(worker).GetTMs()+lastAttemptWaitMs)
+		}
+	}
+	if mine := me.risk(failed); mine > 0 && c.Board.T() < until {
+		if better := c.find(l.Key, func(m member) bool { return m.risk(failed) < mine }); better != nil {
+			return Wait{Why: boardpb.FieldLeftToOthers, For: better, Ms: until - c.Board.T()}
+		}
+	}
+	return Wait{}
+}
+
+// risk ranks how likely a worker is to fail an item again.
+func (m member) risk(failed []*boardpb.AttemptLog) int {
+	switch p := m.loop.Process; {
+	case m.unfit:
+		return 3
+	case slices.ContainsFunc(failed, func(f *boardpb.AttemptLog) bool { return f.Process.WorkerId == p.WorkerId }):
+		return 2
+	case slices.ContainsFunc(failed, func(f *boardpb.AttemptLog) bool { return f.Process.Host == p.Host }):
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,93 @@
+package attempts
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// These rules serve old logs and clusters at feature level 4. There, a worker backs off only while another worker of the queue
+// is not failing too, while agents or scripts complete items, or if it asks to.
+
+// While nobody else has completed an item, the others may hang and the items may be bad.
+const pauseBeforeSuccessMs = 4000
+
+func isSuspect(s *boardpb.FailureStreak) bool { return len(s.GetKeys()) >= backOffAfter }
+
+func (c *Crew) backOffAtLevel4(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
+	s, now := c.Board.FailureStreak(worker), c.Board.T()
+	if !isSuspect(s) {
+		return false, 0
+	}
+	agentSucceeded := s.OthersTMs > 0 && now-s.OthersTMs < longestPauseMs
+	if !worker.Process.BacksOffAlone && !agentSucceeded && c.find(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.unfit }) == nil {
+		return false, 0 // nobody does better, so the items are to blame
+	}
+	longest := int64(pauseBeforeSuccessMs)
+	if s.OthersSucceeded || worker.Process.BacksOffAlone {
+		longest = longestPauseMs
+	}
+	return true, max(0, s.TMs+min(int64(firstPauseMs)<<min(s.Probes, 16), longest)-now)
+}
+
+func chooseAtLevel4(x *state.Txn, worker *boardpb.Loop, claim Claim) (c Choice) {
+	crew := Crew{Board: x}
+	if backsOff, pauseMs := crew.backOffAtLevel4(worker); backsOff {
+		if c.probes = append(c.probes, x.FailureStreak(worker)); pauseMs > 0 || crew.runningProbe(c.probes[0]) != nil {
+			return Choice{Why: boardpb.FieldBackingOff, PauseMs: cmp.Or(pauseMs, askAgainMs)}
+		}
+	}
+	c.Why, c.PauseMs = boardpb.FieldLeftToOthers, askAgainMs
+	c.Key = claim.firstExcept(x, func(key string) bool {
+		return crew.leavesToWorker(worker, x.Lease(key), claim.isLast(x, key)).Why != ""
+	})
+	return c
+}
+
+func endAtLevel4(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Ending) {
+	switch isWorker := loop.GetProcess().GetWorkerId() != ""; {
+	case e.Cause == boardpb.EndedBy_ENDED_BY_COMPLETED:
+		if isWorker {
+			forget(x, x.FailureStreak(loop))
+		}
+		noteSuccess(x, l.Key, isWorker)
+	case e.Failed && isWorker:
+		extendStreak(x, l, loop)
+	}
+}
+
+// noteSuccess tells the failing workers that an item of their queue can be done. They keep the time only for agents,
+// scripts and older workers, which the board does not know to serve a queue.
+func noteSuccess(x *state.Txn, key string, byWorker bool) {
+	x.FailureStreaks(func(s *boardpb.FailureStreak) {
+		timeIsOld := !byWorker && (s.OthersTMs == 0 || x.T()-s.OthersTMs >= firstPauseMs)
+		if (timeIsOld || isSuspect(s) && !s.OthersSucceeded) && patternOf(s.Pattern).Match(key) {
+			s = proto.CloneOf(s)
+			if s.OthersSucceeded = isSuspect(s); timeIsOld {
+				s.OthersTMs = x.T()
+			}
+			x.PutFailureStreak(s)
+		}
+	})
+}
+
+func extendStreak(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
+	s := proto.CloneOf(x.FailureStreak(loop))
+	if s == nil {
+		s = &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern}
+	}
+	sameBatch := s.Loop == loop.Id && l.Rev < s.Rev // one bad item can take all others with it
+	badItem := slices.ContainsFunc(failuresOf(x, l), func(f *boardpb.AttemptLog) bool { return f.Process.GetHost() != loop.Process.Host })
+	if (sameBatch || badItem) && !isSuspect(s) {
+		return
+	}
+	s.Keys = append(slices.DeleteFunc(s.Keys, func(key string) bool { return key == l.Key }), strings.Clone(l.Key))
+	s.Keys = s.Keys[max(0, len(s.Keys)-backOffAfter):]
+	s.Failures, s.Loop, s.Rev, s.TMs = s.Failures+1, loop.Id, x.Rev(), x.T()
+	x.PutFailureStreak(s)
+}

@@ -1,0 +1,209 @@
+package attempts
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	backOffAfter = 5       // different items that a slot or a worker has failed in a row
+	noteEveryMs  = 1000    // most completions must not cost a record
+	newRunMs     = 600_000 // an untried item after so long a silence gets a new ride-out
+)
+
+// isFailing tells that a slot or a worker has failed enough items to back off.
+func isFailing(s *boardpb.FailureStreak) bool { return s.GetBackOffRev() > 0 }
+
+// slotsOf is 0 for a worker that the board judges only as a whole.
+func slotsOf(worker *boardpb.Loop) uint32 {
+	if n := worker.GetProcess().GetPolicy().GetSlots(); n > 1 {
+		return n
+	}
+	return 0
+}
+
+func slotName(worker *boardpb.Loop, slot uint32) string {
+	return state.WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
+}
+
+// slotStreak returns that of a loop's slot, or nil.
+func slotStreak(b Board, loop *boardpb.Loop) *boardpb.FailureStreak {
+	if slotsOf(loop) == 0 {
+		return nil
+	}
+	return b.StreakNamed(slotName(loop, loop.Process.GetSlot()))
+}
+
+// isLivingWorker is false once the worker has left, because nothing would remove a new record of it.
+func isLivingWorker(x *state.Txn, loop *boardpb.Loop) bool {
+	return loop.GetProcess().GetWorkerId() != "" && (loop.State == boardpb.LoopState_LOOP_STATE_ACTIVE || x.ActiveLoopOf(state.WorkerOf(loop)) != nil)
+}
+
+// changedWorker returns the record of a worker for this commit to change.
+func changedWorker(x *state.Txn, loop *boardpb.Loop) *boardpb.FailureStreak {
+	if s := x.FailureStreak(loop); s.GetHistory() != nil {
+		return proto.CloneOf(s)
+	}
+	return &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern, History: &boardpb.WorkerHistory{}}
+}
+
+func forget(x *state.Txn, s *boardpb.FailureStreak) {
+	if s != nil {
+		x.PutFailureStreak(&boardpb.FailureStreak{Worker: s.Worker})
+	}
+}
+
+func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
+	worker, slot := changedWorker(x, loop), proto.CloneOf(slotStreak(x, loop))
+	if isBlamed(l) && !isFailing(worker) && !isFailing(slot) {
+		return
+	}
+	// A slot that probes for its whole worker is not at fault, and must resume with it.
+	if slotsOf(loop) > 0 && (slot == nil || isFailing(slot) || !isProbe(worker, l)) {
+		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: slotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
+		extend(x, slot, l)
+	}
+	if isFailing(slot) && !isFailing(worker) { // one dead slot must not stop the others
+		return
+	}
+	extend(x, worker, l)
+	if worker.Probes > 1 && worker.Failures >= slotsOf(loop) {
+		worker.History.OutageRev = x.Rev()
+	}
+}
+
+func isProbe(s *boardpb.FailureStreak, l *boardpb.Lease) bool {
+	return s.ProbeKey == l.Key && s.ProbeGeneration == l.Generation
+}
+
+// extend adds a failure to a copy of a streak, and stages that.
+func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
+	sameBatch := s.Loop == l.Loop && l.Rev < s.Rev // one bad item can take all others with it
+	if !sameBatch && !slices.Contains(s.Keys, l.Key) {
+		s.Strikes++
+	}
+	if isProbe(s, l) {
+		s.Probes++
+	}
+	if s.Strikes >= backOffAfter && (!isFailing(s) || used(l) == 1 && l.AcquiredTMs-s.TMs >= newRunMs) {
+		s.BackOffRev, s.BackOffTMs = x.Rev(), x.T()
+	}
+	s.FailsAlone = s.FailsAlone || s.OthersTMs > 0 && s.OthersTMs <= l.AcquiredTMs
+	s.Keys = append(slices.DeleteFunc(s.Keys, func(key string) bool { return key == l.Key }), strings.Clone(l.Key))
+	s.Keys = s.Keys[max(0, len(s.Keys)-backOffAfter):]
+	s.Failures, s.Loop, s.Rev, s.TMs = s.Failures+1, strings.Clone(l.Loop), x.Rev(), x.T()
+	s.FirstGrantRev, s.RanMs = cmp.Or(s.FirstGrantRev, l.Rev), x.T()-l.AcquiredTMs
+	x.PutFailureStreak(s)
+}
+
+func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
+	old, slot := x.FailureStreak(loop), slotStreak(x, loop)
+	if forget(x, slot); slotsOf(loop) == 0 {
+		slot = old
+	}
+	if slot.GetFailures() <= backOffAfter && slot.GetFirstGrantRev() > old.GetHistory().GetOutageRev() {
+		blame(x, slot.Keys, l.Key)
+	}
+	// A job that began before the failures does not show that their cause is gone.
+	recovers := old.GetFailures() > 0 && (slotsOf(loop) == 0 || l.Rev > old.FirstGrantRev)
+	if last := old.GetHistory().GetLastSuccessTMs(); !recovers && last > 0 && x.T()-last < noteEveryMs {
+		return
+	}
+	s := changedWorker(x, loop)
+	h := s.History
+	if recovers {
+		if s.Probes > 0 && h.LastSuccessTMs > 0 {
+			h.WaitedMs += max(0, l.AcquiredTMs-s.BackOffTMs)
+		}
+		s = &boardpb.FailureStreak{Worker: s.Worker, Pattern: s.Pattern, History: h}
+	}
+	if h.LastSuccessTMs == 0 {
+		h.FirstSuccessTMs = l.AcquiredTMs
+	}
+	h.LastSuccessTMs, h.LastBeganTMs = x.T(), max(h.LastBeganTMs, l.AcquiredTMs)
+	x.PutFailureStreak(s)
+	encourage(x, x.T(), func(other *boardpb.FailureStreak) bool { return l.Rev > other.BackOffRev && couldTake(other, l) })
+}
+
+// blame marks the items that a slot failed just before it succeeded. The mark is in the lease, because logs are dropped in a long run.
+func blame(x *state.Txn, keys []string, completed string) {
+	for _, key := range keys {
+		if l := x.Lease(key); key != completed && l.Pending() && used(l) > 0 && len(l.Previous) > 0 && !isBlamed(l) {
+			l = x.CloneLease(l)
+			l.Previous = slices.Clone(l.Previous)
+			l.Previous[0] = state.ClonePrevious(l.Previous[0])
+			l.Previous[0].BlamesItem = true
+			x.PutLease(l)
+		}
+	}
+}
+
+func isBlamed(l *boardpb.Lease) bool {
+	return slices.ContainsFunc(sinceRetry(l), (*boardpb.Previous).GetBlamesItem)
+}
+
+func couldTake(s *boardpb.FailureStreak, l *boardpb.Lease) bool {
+	return patternOf(s.Pattern).Match(l.Key) && (l.Assignee == "" || strings.HasPrefix(s.Worker, l.Assignee+"/"))
+}
+
+// encourage tells failing slots and workers that somebody else did better at a time, so their ride-out counts from then.
+func encourage(x *state.Txn, atMs int64, concerns func(*boardpb.FailureStreak) bool) {
+	x.FailureStreaks(func(s *boardpb.FailureStreak) {
+		if isFailing(s) && atMs >= s.BackOffTMs && (s.OthersTMs == 0 || atMs-s.OthersTMs >= noteEveryMs) && concerns(s) {
+			s = proto.CloneOf(s)
+			s.OthersTMs = atMs
+			x.PutFailureStreak(s)
+		}
+	})
+}
+
+// withdraw is for a worker that is about to stop claiming. If it is healthy, the failing ones wait for its return.
+func withdraw(x *state.Txn, loop *boardpb.Loop, healthyAtMs int64) {
+	if !failsEverywhere(x, loop) {
+		encourage(x, healthyAtMs, func(s *boardpb.FailureStreak) bool { return WorksOn(loop, patternOf(s.Pattern)) })
+	}
+}
+
+// Rest keeps items from the worker of a loop for a time. It returns false if the loop has no worker.
+func Rest(x *state.Txn, loop *boardpb.Loop, ms int64) bool {
+	if !isLivingWorker(x, loop) {
+		return false
+	}
+	s := changedWorker(x, loop)
+	s.History.RestEndTMs = max(s.History.RestEndTMs, x.T()+ms)
+	x.PutFailureStreak(s)
+	withdraw(x, loop, s.History.LastSuccessTMs)
+	return true
+}
+
+// LoopOpened notes if the loop says that its worker drains.
+func LoopOpened(x *state.Txn, loop *boardpb.Loop) {
+	if loop.Process.GetPolicy().GetDraining() && !x.FailureStreak(loop).GetHistory().GetDraining() {
+		s := changedWorker(x, loop)
+		s.History.Draining = true
+		x.PutFailureStreak(s)
+		withdraw(x, loop, x.T())
+	}
+}
+
+// LoopEnded forgets a worker whose last loop this Txn has ended, or given to another process.
+func LoopEnded(x *state.Txn, loop *boardpb.Loop) {
+	name := state.WorkerOf(loop)
+	if name == "" || x.ActiveLoopOf(name) != nil {
+		return
+	}
+	withdraw(x, loop, x.T())
+	forget(x, x.FailureStreak(loop))
+	x.FailureStreaks(func(s *boardpb.FailureStreak) {
+		if s.Strikes > 0 && strings.HasPrefix(s.Worker, name+"#") {
+			forget(x, s)
+		}
+	})
+}
