@@ -10,9 +10,10 @@ import (
 
 // AddTrigger makes the board post one item for each event that matches. Result.Key is the pattern of those items, for
 // [Board.Work]. Adding the same trigger again changes nothing, and another one of that name is ErrExists. From
-// feature level 5 on, a MaxDepth other than 0 replaces that of the same trigger. [Board.TriggerWarning] finds circles.
+// feature level 5 on, a MaxDepth or StalledForMs other than 0 replaces that of the same trigger.
+// [Board.TriggerWarning] finds circles.
 //
-// The caller must be an orchestrator or an operator, and the cluster must be at feature level 4.
+// The caller must be an orchestrator or an operator, and the cluster must be at feature level 4, or 5 for the event stalled.
 func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 }
@@ -22,17 +23,17 @@ func (w writes) RemoveTrigger(ctx context.Context, name string) (*boardpb.Result
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerRemove{TriggerRemove: &boardpb.TriggerRemove{Name: name}}})
 }
 
-// Triggers lists the triggers by name.
+// Triggers lists the triggers by name. The pattern of one is stalled while its Stall has a Cause.
 func (b *Board) Triggers(ctx context.Context, opts ReadOptions) (*wirepb.TriggersAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Triggers{Triggers: &wirepb.TriggersQuery{}}})
 	return resp.GetTriggers(), at, err
 }
 
-// TriggerWarning is a sentence if the items of a trigger fire it again, directly or through other triggers, and otherwise "".
-// It cannot know what the jobs of those items will write.
+// TriggerWarning is a sentence if the items of a trigger fire it again, directly or through other triggers, or if a queue rule
+// can hold up its notices of stalls. Otherwise it is "". It cannot know what the jobs of those items will write.
 func (b *Board) TriggerWarning(ctx context.Context, name string) (string, error) {
 	list, _, err := b.Triggers(ctx, ReadOptions{})
-	return triggertext.Circle(list.GetTriggers(), name), err
+	return triggertext.Warning(list.GetTriggers(), name), err
 }
 
 // Depth is how many triggers in a row led to the item. It is 0 for ordinary work.

@@ -167,6 +167,7 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 		}
 	}
 	trigger.Fire(x)
+	trigger.NoticeStalls(x)
 	free := board.ServeChanged(x)
 	files.Wake(x)
 	m.commit(x, free)

@@ -7,12 +7,14 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/stall"
 )
 
 // constant: the operations on triggers, whose functions are in fsm/internal/trigger.
 var (
 	triggerAddOp = newOp(operation[*boardpb.TriggerAdd]{level: state.Level4, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
 		check: checkTriggerAdd, recall: recallTally,
+		usesLevel5: func(o *boardpb.TriggerAdd) bool { return o.GetEvent() == stalledEvent || o.GetStalledForMs() != 0 },
 		reach: func(o *boardpb.TriggerAdd) Reach {
 			return triggerReach(o.GetEvent(), o.GetOn(), ItemPrefix(o.GetPost()))
 		}})
@@ -29,7 +31,10 @@ const (
 	fieldOwed         = "owed"    // timeout: triggers have yet to post items of the pattern
 )
 
-const questionEvent = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+const (
+	questionEvent = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+	stalledEvent  = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
+)
 
 // ItemPrefix is what the keys of a trigger's items begin with. People give it as a folder, a stem or a pattern.
 func ItemPrefix(post string) string {
@@ -61,12 +66,19 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 	switch why := state.CheckItemPrefix(ItemPrefix(o.Post)); {
 	case why != "":
 		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
-	case o.Event < 0 || o.Event > questionEvent:
-		return bad("event", "%d is none of write, done, parked, invalidated and question", o.Event)
+	case o.Event < 0 || o.Event > stalledEvent:
+		return bad("event", "%d is none of write, done, parked, invalidated, question and stalled", o.Event)
+	case o.StalledForMs != 0 && (o.Event != stalledEvent || o.StalledForMs < stall.GrainMs || o.StalledForMs > state.MaxDelayMs):
+		return bad("stalled_for_ms", "give 1 second to 366 days, and only with the event stalled")
+	case o.Existing && o.Event == stalledEvent:
+		return bad("existing", "leave it out, because a trigger on stalls always covers the items that are there")
 	case o.MaxDepth > boardpb.MaxTriggerDepth:
 		return bad("max_depth", "%d; give at most %d", o.MaxDepth, boardpb.MaxTriggerDepth)
 	}
-	_, r := parsePattern("on", o.On)
+	on, r := parsePattern("on", o.On)
+	if r == nil && o.Event == stalledEvent && on.HasItemsOf(ItemPrefix(o.Post)) {
+		r = bad("post", "the notices would be items of %s, and stall with it; keep the two apart, as claims/jobs/** and claims/notify/ are", o.On)
+	}
 	return firstBad(checkTriggerName(o.Name), r)
 }
 
@@ -77,7 +89,7 @@ func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 		if r = Has(x.Settings(), transcriptSurface); strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
 			r = &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldTriggerAsker, Key: t.On}
 		}
-	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED:
+	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, stalledEvent:
 		_, r = leasedSpaces(x.Schema(), on)
 	default:
 		if len(x.Schema().Meets(on)) == 0 {

@@ -102,6 +102,7 @@ const (
 	TriggerEvent_TRIGGER_EVENT_PARKED      TriggerEvent = 3
 	TriggerEvent_TRIGGER_EVENT_INVALIDATED TriggerEvent = 4 // a version of a key
 	TriggerEvent_TRIGGER_EVENT_QUESTION    TriggerEvent = 5 // a message to "human"; the pattern matches the name of its author
+	TriggerEvent_TRIGGER_EVENT_STALLED     TriggerEvent = 6 // the pattern has had work that could be due, but no completion (feature level 5)
 )
 
 // Enum value maps for TriggerEvent.
@@ -113,6 +114,7 @@ var (
 		3: "TRIGGER_EVENT_PARKED",
 		4: "TRIGGER_EVENT_INVALIDATED",
 		5: "TRIGGER_EVENT_QUESTION",
+		6: "TRIGGER_EVENT_STALLED",
 	}
 	TriggerEvent_value = map[string]int32{
 		"TRIGGER_EVENT_UNSPECIFIED": 0,
@@ -121,6 +123,7 @@ var (
 		"TRIGGER_EVENT_PARKED":      3,
 		"TRIGGER_EVENT_INVALIDATED": 4,
 		"TRIGGER_EVENT_QUESTION":    5,
+		"TRIGGER_EVENT_STALLED":     6,
 	}
 )
 
@@ -1390,7 +1393,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -8147,8 +8150,9 @@ type TriggerAdd struct {
 	On            string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`     // a pattern
 	Post          string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"` // what the keys of the items begin with; a slash is added unless it ends in / - _ . or *
 	Event         TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`
-	Existing      bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`                 // also post an item for what is there already
-	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"` // a deeper item is posted as parked; 0: 8, at most 1,000
+	Existing      bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`                               // also post an item for what is there already
+	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`               // a deeper item is posted as parked; 0: 8, at most 1,000
+	StalledForMs  int64                  `protobuf:"varint,7,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"` // for the event stalled: 1 second to 366 days; 0: 15 minutes, or what the same trigger has (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8225,6 +8229,13 @@ func (x *TriggerAdd) GetMaxDepth() uint32 {
 	return 0
 }
 
+func (x *TriggerAdd) GetStalledForMs() int64 {
+	if x != nil {
+		return x.StalledForMs
+	}
+	return 0
+}
+
 // TriggerRemove ends a trigger. Its items stay, and events that it has matched already still get theirs.
 type TriggerRemove struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8272,20 +8283,23 @@ func (x *TriggerRemove) GetName() string {
 
 // Trigger is the record of one.
 type Trigger struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	On            string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
-	Post          string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"` // a number follows it directly
-	Event         TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`
-	Existing      bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`
-	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`
-	Author        string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"` // the poster of its items
-	Rev           uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`      // of the commit that added it
-	WallMs        int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Posted        uint64                 `protobuf:"varint,10,opt,name=posted,proto3" json:"posted,omitempty"`                           // items so far
-	CatchingUp    bool                   `protobuf:"varint,11,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"` // it is still going through what was there before that commit
-	FromKey       string                 `protobuf:"bytes,12,opt,name=from_key,json=fromKey,proto3" json:"from_key,omitempty"`           // and goes on at this key
-	FromNumber    uint64                 `protobuf:"varint,13,opt,name=from_number,json=fromNumber,proto3" json:"from_number,omitempty"` // and this version or message
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	On         string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
+	Post       string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"` // a number follows it directly
+	Event      TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`
+	Existing   bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`
+	MaxDepth   uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`
+	Author     string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"` // the poster of its items
+	Rev        uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`      // of the commit that added it
+	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Posted     uint64                 `protobuf:"varint,10,opt,name=posted,proto3" json:"posted,omitempty"`                           // items so far
+	CatchingUp bool                   `protobuf:"varint,11,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"` // it is still going through what was there before that commit
+	FromKey    string                 `protobuf:"bytes,12,opt,name=from_key,json=fromKey,proto3" json:"from_key,omitempty"`           // and goes on at this key
+	FromNumber uint64                 `protobuf:"varint,13,opt,name=from_number,json=fromNumber,proto3" json:"from_number,omitempty"` // and this version or message
+	// Feature level 5, for the event stalled.
+	StalledForMs  int64  `protobuf:"varint,14,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"`
+	Stall         *Stall `protobuf:"bytes,15,opt,name=stall,proto3" json:"stall,omitempty"` // absent while the pattern has no work that could be due
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8411,6 +8425,122 @@ func (x *Trigger) GetFromNumber() uint64 {
 	return 0
 }
 
+func (x *Trigger) GetStalledForMs() int64 {
+	if x != nil {
+		return x.StalledForMs
+	}
+	return 0
+}
+
+func (x *Trigger) GetStall() *Stall {
+	if x != nil {
+		return x.Stall
+	}
+	return nil
+}
+
+// Stall is what has happened to a pattern since its last completion, or since its work arrived. The pattern is stalled
+// once there is a cause.
+type Stall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SinceWallMs   int64                  `protobuf:"varint,1,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"`
+	CheckTMs      int64                  `protobuf:"varint,2,opt,name=check_t_ms,json=checkTMs,proto3" json:"check_t_ms,omitempty"` // when the board next looks for a cause
+	EndedTMs      int64                  `protobuf:"varint,3,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"` // when an attempt last ended, to the second
+	Tolerated     uint32                 `protobuf:"varint,4,opt,name=tolerated,proto3" json:"tolerated,omitempty"`                 // how many more items may fail their first attempt before parking counts as a stall
+	Parked        bool                   `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`                       // an item was parked after that
+	Cause         string                 `protobuf:"bytes,6,opt,name=cause,proto3" json:"cause,omitempty"`                          // no_worker, outage, budget, postponed, paused, rate_limit, running, busy, full, parked or blocked
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                        // a sentence with the next command
+	Notified      bool                   `protobuf:"varint,8,opt,name=notified,proto3" json:"notified,omitempty"`                   // the notice is posted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stall) Reset() {
+	*x = Stall{}
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stall) ProtoMessage() {}
+
+func (x *Stall) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stall.ProtoReflect.Descriptor instead.
+func (*Stall) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *Stall) GetSinceWallMs() int64 {
+	if x != nil {
+		return x.SinceWallMs
+	}
+	return 0
+}
+
+func (x *Stall) GetCheckTMs() int64 {
+	if x != nil {
+		return x.CheckTMs
+	}
+	return 0
+}
+
+func (x *Stall) GetEndedTMs() int64 {
+	if x != nil {
+		return x.EndedTMs
+	}
+	return 0
+}
+
+func (x *Stall) GetTolerated() uint32 {
+	if x != nil {
+		return x.Tolerated
+	}
+	return 0
+}
+
+func (x *Stall) GetParked() bool {
+	if x != nil {
+		return x.Parked
+	}
+	return false
+}
+
+func (x *Stall) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Stall) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Stall) GetNotified() bool {
+	if x != nil {
+		return x.Notified
+	}
+	return false
+}
+
 // Firing is an event whose items are not all posted yet.
 type Firing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8433,7 +8563,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8445,7 +8575,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8458,7 +8588,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -8569,7 +8699,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8581,7 +8711,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8594,7 +8724,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -8639,7 +8769,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8651,7 +8781,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8664,7 +8794,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -8708,7 +8838,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8720,7 +8850,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8733,7 +8863,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PathLock) GetPath() string {
@@ -8823,7 +8953,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8835,7 +8965,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8848,7 +8978,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -8871,7 +9001,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8883,7 +9013,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8896,7 +9026,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -8944,7 +9074,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8956,7 +9086,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8969,7 +9099,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -8996,7 +9126,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9008,7 +9138,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9021,7 +9151,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -9048,7 +9178,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9060,7 +9190,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9073,7 +9203,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -9101,7 +9231,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9113,7 +9243,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9126,7 +9256,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -9160,7 +9290,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9172,7 +9302,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9185,7 +9315,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -9221,7 +9351,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9233,7 +9363,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9246,7 +9376,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -9324,7 +9454,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9336,7 +9466,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9349,7 +9479,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -9389,7 +9519,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9401,7 +9531,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9414,7 +9544,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -9438,7 +9568,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9450,7 +9580,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9463,7 +9593,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -9521,7 +9651,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9533,7 +9663,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9546,7 +9676,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -9607,7 +9737,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9619,7 +9749,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9632,7 +9762,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Phase) GetId() string {
@@ -9794,7 +9924,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9806,7 +9936,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9819,7 +9949,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -9921,7 +10051,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9933,7 +10063,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9946,7 +10076,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -10109,7 +10239,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10121,7 +10251,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10134,7 +10264,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -10247,7 +10377,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10259,7 +10389,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10272,7 +10402,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -10429,7 +10559,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10441,7 +10571,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10454,7 +10584,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Entry) GetKey() string {
@@ -10643,7 +10773,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10655,7 +10785,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10668,7 +10798,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -10746,7 +10876,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10758,7 +10888,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10771,7 +10901,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Readers) GetRef() string {
@@ -10811,7 +10941,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10823,7 +10953,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10836,7 +10966,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -10907,7 +11037,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10919,7 +11049,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10932,7 +11062,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -10969,7 +11099,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10981,7 +11111,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10994,7 +11124,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -11038,7 +11168,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11050,7 +11180,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11063,7 +11193,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Mark) GetRef() string {
@@ -11117,7 +11247,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11129,7 +11259,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11142,7 +11272,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Previous) GetOwner() string {
@@ -11300,7 +11430,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11312,7 +11442,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11325,7 +11455,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Lease) GetKey() string {
@@ -11716,7 +11846,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11728,7 +11858,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11741,7 +11871,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -11858,7 +11988,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11870,7 +12000,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11883,7 +12013,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -11935,7 +12065,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11947,7 +12077,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11960,7 +12090,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -12004,7 +12134,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12016,7 +12146,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12029,7 +12159,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -12082,7 +12212,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12094,7 +12224,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12107,7 +12237,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -12162,7 +12292,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12174,7 +12304,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12187,7 +12317,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Ended) GetKey() string {
@@ -12274,7 +12404,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12286,7 +12416,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12299,7 +12429,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Loop) GetId() string {
@@ -12467,7 +12597,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12479,7 +12609,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12492,7 +12622,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -12634,7 +12764,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12646,7 +12776,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12659,7 +12789,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Kept) GetId() string {
@@ -12823,7 +12953,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12835,7 +12965,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12848,7 +12978,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -13050,7 +13180,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13062,7 +13192,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13075,7 +13205,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Node) GetId() string {
@@ -13154,7 +13284,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13166,7 +13296,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13179,7 +13309,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -13240,7 +13370,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13252,7 +13382,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13265,7 +13395,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -13392,7 +13522,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13404,7 +13534,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13417,7 +13547,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -13558,7 +13688,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13570,7 +13700,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13583,7 +13713,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Usage) GetPattern() string {
@@ -13664,7 +13794,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13676,7 +13806,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13689,7 +13819,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -13746,7 +13876,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13758,7 +13888,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13771,7 +13901,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -13806,7 +13936,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13818,7 +13948,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13831,7 +13961,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -13865,7 +13995,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13877,7 +14007,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13890,7 +14020,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -13966,7 +14096,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13978,7 +14108,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13991,7 +14121,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -14107,7 +14237,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14119,7 +14249,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14132,7 +14262,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Steered) GetId() string {
@@ -14196,7 +14326,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14208,7 +14338,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14221,7 +14351,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -14379,7 +14509,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14391,7 +14521,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14404,7 +14534,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -14952,7 +15082,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14964,7 +15094,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14977,7 +15107,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -15118,7 +15248,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15130,7 +15260,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15143,7 +15273,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Need) GetKey() string {
@@ -15178,7 +15308,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15190,7 +15320,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15203,7 +15333,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -15241,7 +15371,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15253,7 +15383,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15266,7 +15396,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -15343,7 +15473,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15355,7 +15485,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15368,7 +15498,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *BoardHead) GetName() string {
@@ -15597,7 +15727,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15609,7 +15739,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15622,7 +15752,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Execution) GetId() string {
@@ -15687,7 +15817,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15699,7 +15829,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15712,7 +15842,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -15771,7 +15901,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15783,7 +15913,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15796,7 +15926,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -15945,7 +16075,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15957,7 +16087,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15970,7 +16100,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -16012,7 +16142,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16024,7 +16154,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16037,7 +16167,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -16065,7 +16195,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16077,7 +16207,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16090,7 +16220,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -16174,7 +16304,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16186,7 +16316,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16199,7 +16329,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -16946,7 +17076,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16958,7 +17088,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16971,7 +17101,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Job) GetId() uint64 {
@@ -17015,7 +17145,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17027,7 +17157,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17040,7 +17170,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Floor) GetKey() string {
@@ -17075,7 +17205,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17087,7 +17217,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17100,7 +17230,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -17129,7 +17259,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17141,7 +17271,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17154,7 +17284,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -17769,7 +17899,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x10\n" +
 	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1b\n" +
-	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xb5\x01\n" +
+	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xdb\x01\n" +
 	"\n" +
 	"TriggerAdd\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -17777,9 +17907,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04post\x18\x03 \x01(\tR\x04post\x126\n" +
 	"\x05event\x18\x04 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1a\n" +
 	"\bexisting\x18\x05 \x01(\bR\bexisting\x12\x1b\n" +
-	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\"#\n" +
+	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\x12$\n" +
+	"\x0estalled_for_ms\x18\a \x01(\x03R\fstalledForMs\"#\n" +
 	"\rTriggerRemove\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xea\x02\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xc1\x03\n" +
 	"\aTrigger\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\tR\x02on\x12\x12\n" +
@@ -17796,7 +17927,20 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"catchingUp\x12\x19\n" +
 	"\bfrom_key\x18\f \x01(\tR\afromKey\x12\x1f\n" +
 	"\vfrom_number\x18\r \x01(\x04R\n" +
-	"fromNumber\"\x8c\x03\n" +
+	"fromNumber\x12$\n" +
+	"\x0estalled_for_ms\x18\x0e \x01(\x03R\fstalledForMs\x12/\n" +
+	"\x05stall\x18\x0f \x01(\v2\x19.raftboard.board.v1.StallR\x05stall\"\xe7\x01\n" +
+	"\x05Stall\x12\"\n" +
+	"\rsince_wall_ms\x18\x01 \x01(\x03R\vsinceWallMs\x12\x1c\n" +
+	"\n" +
+	"check_t_ms\x18\x02 \x01(\x03R\bcheckTMs\x12\x1c\n" +
+	"\n" +
+	"ended_t_ms\x18\x03 \x01(\x03R\bendedTMs\x12\x1c\n" +
+	"\ttolerated\x18\x04 \x01(\rR\ttolerated\x12\x16\n" +
+	"\x06parked\x18\x05 \x01(\bR\x06parked\x12\x14\n" +
+	"\x05cause\x18\x06 \x01(\tR\x05cause\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1a\n" +
+	"\bnotified\x18\b \x01(\bR\bnotified\"\x8c\x03\n" +
 	"\x06Firing\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
 	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x10\n" +
@@ -18779,14 +18923,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rROLE_OPERATOR\x10\x04\x12\x11\n" +
 	"\rROLE_DIGESTER\x10\x05\x12\x11\n" +
 	"\rROLE_OBSERVER\x10\x06\x12\x0f\n" +
-	"\vROLE_BACKUP\x10\a*\xb3\x01\n" +
+	"\vROLE_BACKUP\x10\a*\xce\x01\n" +
 	"\fTriggerEvent\x12\x1d\n" +
 	"\x19TRIGGER_EVENT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13TRIGGER_EVENT_WRITE\x10\x01\x12\x16\n" +
 	"\x12TRIGGER_EVENT_DONE\x10\x02\x12\x18\n" +
 	"\x14TRIGGER_EVENT_PARKED\x10\x03\x12\x1d\n" +
 	"\x19TRIGGER_EVENT_INVALIDATED\x10\x04\x12\x1a\n" +
-	"\x16TRIGGER_EVENT_QUESTION\x10\x05*\x9b\x01\n" +
+	"\x16TRIGGER_EVENT_QUESTION\x10\x05\x12\x19\n" +
+	"\x15TRIGGER_EVENT_STALLED\x10\x06*\x9b\x01\n" +
 	"\rPhaseStrategy\x12\x1e\n" +
 	"\x1aPHASE_STRATEGY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PHASE_STRATEGY_MERGE\x10\x01\x12\x18\n" +
@@ -19030,7 +19175,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 141)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 142)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -19121,120 +19266,121 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*TriggerAdd)(nil),       // 86: raftboard.board.v1.TriggerAdd
 	(*TriggerRemove)(nil),    // 87: raftboard.board.v1.TriggerRemove
 	(*Trigger)(nil),          // 88: raftboard.board.v1.Trigger
-	(*Firing)(nil),           // 89: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 90: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 91: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 92: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 93: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 94: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 95: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 96: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 97: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 98: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 99: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 100: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 101: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 102: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 103: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 104: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 105: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 106: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 107: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 108: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 109: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 110: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 111: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 112: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 113: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 114: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 115: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 116: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 117: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 118: raftboard.board.v1.Lease
-	(*Lineage)(nil),          // 119: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 120: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 121: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 122: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 123: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 124: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 125: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 126: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 127: raftboard.board.v1.Kept
-	(*Event)(nil),            // 128: raftboard.board.v1.Event
-	(*Node)(nil),             // 129: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 130: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 131: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 132: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 133: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 134: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 135: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 136: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 137: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 138: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 139: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 140: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 141: raftboard.board.v1.Result
-	(*Tally)(nil),            // 142: raftboard.board.v1.Tally
-	(*Need)(nil),             // 143: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 144: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 145: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 146: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 147: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 148: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 149: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 150: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 151: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 152: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 153: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 154: raftboard.board.v1.Job
-	(*Floor)(nil),            // 155: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 156: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 157: raftboard.board.v1.Wording
-	(*Report)(nil),           // 158: raftboard.board.v1.Report
-	(*Post)(nil),             // 159: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 160: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 161: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 162: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 163: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 164: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 165: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 166: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 167: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 168: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 169: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 170: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 171: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 172: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 173: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 174: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 175: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 176: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 177: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 178: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 179: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 180: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 181: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 182: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 183: raftboard.board.v1.AttachmentSweep
-	(*Process)(nil),          // 184: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 185: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 186: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 187: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 188: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 189: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 190: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 191: raftboard.board.v1.Watermark
-	(*File)(nil),             // 192: raftboard.board.v1.File
-	(*FileChange)(nil),       // 193: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 194: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 195: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 196: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 197: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 198: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 199: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 200: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 201: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 202: raftboard.board.v1.StoredFile
+	(*Stall)(nil),            // 89: raftboard.board.v1.Stall
+	(*Firing)(nil),           // 90: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 91: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 92: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 93: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 94: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 95: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 96: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 97: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 98: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 99: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 100: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 101: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 102: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 103: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 104: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 105: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 106: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 107: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 108: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 109: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 110: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 111: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 112: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 113: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 114: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 115: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 116: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 117: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 118: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 119: raftboard.board.v1.Lease
+	(*Lineage)(nil),          // 120: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 121: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 122: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 123: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 124: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 125: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 126: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 127: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 128: raftboard.board.v1.Kept
+	(*Event)(nil),            // 129: raftboard.board.v1.Event
+	(*Node)(nil),             // 130: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 131: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 132: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 133: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 134: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 135: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 136: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 137: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 138: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 139: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 140: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 141: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 142: raftboard.board.v1.Result
+	(*Tally)(nil),            // 143: raftboard.board.v1.Tally
+	(*Need)(nil),             // 144: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 145: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 146: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 147: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 148: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 149: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 150: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 151: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 152: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 153: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 154: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 155: raftboard.board.v1.Job
+	(*Floor)(nil),            // 156: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 157: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 158: raftboard.board.v1.Wording
+	(*Report)(nil),           // 159: raftboard.board.v1.Report
+	(*Post)(nil),             // 160: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 161: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 162: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 163: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 164: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 165: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 166: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 167: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 168: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 169: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 170: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 171: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 172: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 173: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 174: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 175: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 176: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 177: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 178: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 179: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 180: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 181: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 182: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 183: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 184: raftboard.board.v1.AttachmentSweep
+	(*Process)(nil),          // 185: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 186: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 187: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 188: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 189: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 190: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 191: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 192: raftboard.board.v1.Watermark
+	(*File)(nil),             // 193: raftboard.board.v1.File
+	(*FileChange)(nil),       // 194: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 195: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 196: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 197: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 198: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 199: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 200: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 201: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 202: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 203: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19243,7 +19389,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	158, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	159, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -19284,63 +19430,63 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	59,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	69,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	72,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	93,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	97,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	98,  // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	99,  // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	100, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	101, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	102, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	103, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	104, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	159, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	160, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	161, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	162, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	163, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	164, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	165, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	166, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	167, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	168, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	169, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	170, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	171, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	172, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	173, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	174, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	175, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	176, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	177, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	94,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	98,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	99,  // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	100, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	101, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	102, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	103, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	104, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	105, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	160, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	161, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	162, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	163, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	164, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	165, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	166, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	167, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	168, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	169, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	170, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	171, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	172, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	173, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	174, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	175, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	176, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	177, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	178, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	78,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	90,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	91,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	178, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	91,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	92,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	179, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	86,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	87,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	158, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	179, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	180, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	181, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	182, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	183, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	129, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	159, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	180, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	181, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	182, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	183, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	184, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	130, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	109, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	109, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	184, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	110, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	110, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	185, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	185, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	186, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	185, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	186, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -19350,21 +19496,21 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	61,  // 110: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
 	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	100, // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	159, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	167, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	168, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	169, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	170, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	171, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	172, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	179, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	180, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	101, // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	160, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	168, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	169, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	170, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	171, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	172, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	173, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	180, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	181, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	185, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	186, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
 	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
@@ -19373,7 +19519,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	185, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	186, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
@@ -19381,7 +19527,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	186, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	187, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	79,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	81,  // 146: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
 	79,  // 147: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
@@ -19391,146 +19537,147 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	83,  // 151: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
 	1,   // 152: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
 	1,   // 153: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	88,  // 154: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	185, // 155: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 156: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 157: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	94,  // 158: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	95,  // 159: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	96,  // 160: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 161: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	96,  // 162: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 163: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 164: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	95,  // 165: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	96,  // 166: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 167: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	108, // 168: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	187, // 169: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 170: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 171: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	185, // 172: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	113, // 173: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	116, // 174: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	120, // 175: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	111, // 176: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 177: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 178: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 179: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	117, // 180: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	85,  // 181: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	119, // 182: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	1,   // 183: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	120, // 184: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	122, // 185: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 186: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 187: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	124, // 188: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	184, // 189: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 190: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 191: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	175, // 192: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	90,  // 193: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 194: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 195: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 196: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 197: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 198: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 199: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	130, // 200: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	129, // 201: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 202: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 203: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	134, // 204: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	137, // 205: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	136, // 206: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 207: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 208: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	117, // 209: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	142, // 210: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 211: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 212: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	157, // 213: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	117, // 214: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	140, // 215: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	124, // 216: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	144, // 217: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	141, // 218: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 219: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	142, // 220: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	143, // 221: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	124, // 222: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 223: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	85,  // 224: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	92,  // 225: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	185, // 226: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 227: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	115, // 228: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	188, // 229: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 230: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 231: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	131, // 232: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	109, // 233: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	132, // 234: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	189, // 235: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	105, // 236: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	106, // 237: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 238: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 239: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	152, // 240: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	146, // 241: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	110, // 242: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	118, // 243: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	125, // 244: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	127, // 245: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	128, // 246: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	151, // 247: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	156, // 248: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	150, // 249: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	111, // 250: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	112, // 251: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	114, // 252: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	133, // 253: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	155, // 254: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 255: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	105, // 256: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	106, // 257: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	107, // 258: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	149, // 259: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	148, // 260: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	105, // 261: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	147, // 262: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	126, // 263: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	190, // 264: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	191, // 265: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	192, // 266: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	193, // 267: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	194, // 268: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	195, // 269: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	154, // 270: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	110, // 271: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	135, // 272: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 273: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	138, // 274: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	139, // 275: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	88,  // 276: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	89,  // 277: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	196, // 278: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	197, // 279: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	198, // 280: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	199, // 281: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	200, // 282: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	201, // 283: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	202, // 284: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	121, // 285: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	123, // 286: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	21,  // 287: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	131, // 288: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	289, // [289:289] is the sub-list for method output_type
-	289, // [289:289] is the sub-list for method input_type
-	289, // [289:289] is the sub-list for extension type_name
-	289, // [289:289] is the sub-list for extension extendee
-	0,   // [0:289] is the sub-list for field type_name
+	89,  // 154: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	88,  // 155: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	186, // 156: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	120, // 157: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 158: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	95,  // 159: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	96,  // 160: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	97,  // 161: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 162: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 163: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 164: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 165: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	96,  // 166: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	97,  // 167: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 168: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	109, // 169: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	188, // 170: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 171: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 172: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	186, // 173: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	114, // 174: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	117, // 175: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	121, // 176: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	112, // 177: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 178: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 179: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 180: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	118, // 181: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	85,  // 182: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	120, // 183: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	1,   // 184: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	121, // 185: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	123, // 186: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 187: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 188: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	125, // 189: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	185, // 190: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 191: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 192: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	176, // 193: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	91,  // 194: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 195: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 196: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 197: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 198: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 199: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 200: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	131, // 201: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	130, // 202: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 203: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 204: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	135, // 205: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	138, // 206: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	137, // 207: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 208: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 209: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	118, // 210: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	143, // 211: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 212: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 213: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	158, // 214: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	118, // 215: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	141, // 216: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	125, // 217: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	145, // 218: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	142, // 219: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 220: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	143, // 221: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	144, // 222: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	125, // 223: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 224: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	85,  // 225: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	93,  // 226: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	186, // 227: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	117, // 228: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	116, // 229: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	189, // 230: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 231: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 232: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	132, // 233: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	110, // 234: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	133, // 235: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	190, // 236: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	106, // 237: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	107, // 238: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 239: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 240: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	153, // 241: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	147, // 242: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	111, // 243: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	119, // 244: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	126, // 245: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	128, // 246: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	129, // 247: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	152, // 248: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	157, // 249: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	151, // 250: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	112, // 251: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	113, // 252: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	115, // 253: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	134, // 254: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	156, // 255: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 256: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	106, // 257: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	107, // 258: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	108, // 259: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	150, // 260: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	149, // 261: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	106, // 262: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	148, // 263: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	127, // 264: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	191, // 265: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	192, // 266: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	193, // 267: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	194, // 268: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	195, // 269: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	196, // 270: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	155, // 271: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	111, // 272: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	136, // 273: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	80,  // 274: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	139, // 275: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	140, // 276: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	88,  // 277: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	90,  // 278: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	197, // 279: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	198, // 280: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	199, // 281: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	200, // 282: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	201, // 283: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	202, // 284: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	203, // 285: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	122, // 286: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	124, // 287: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	21,  // 288: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	132, // 289: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	290, // [290:290] is the sub-list for method output_type
+	290, // [290:290] is the sub-list for method input_type
+	290, // [290:290] is the sub-list for extension type_name
+	290, // [290:290] is the sub-list for extension extendee
+	0,   // [0:290] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -19672,16 +19819,16 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[73].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[80].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[81].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[82].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[84].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[92].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[101].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[124].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[136].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[102].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[125].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[137].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -19736,7 +19883,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      17,
-			NumMessages:   141,
+			NumMessages:   142,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -90,6 +90,7 @@ type board struct {
 	sentBack      links           // by worker, then rev and key
 	expiring      []expiringItems // by namespace
 	retention     Deadline        // when the next of those goes; zero: never
+	stallCheck    int64           // the time of its deadline for stalls, or 0
 }
 
 // head holds the numbers of a board. A Txn works on a copy.

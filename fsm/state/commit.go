@@ -26,6 +26,9 @@ func (x *Txn) Commit() (rev uint64) {
 	}
 	x.changed.each(func(t anyTable) { t.describe().commit(x, at) })
 	b.unpublished |= x.changed
+	for _, w := range b.triggers.stalls {
+		x.commitStall(at, w)
+	}
 	x.leaveAncestry(at, dropped)
 	if x.compactEvents > 0 {
 		x.trimEvents(&b.changes, &x.head.trimmedChange)

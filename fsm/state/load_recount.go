@@ -15,7 +15,7 @@ func (b *board) recount() {
 	b.onceNeededBy, b.doneFollowers, b.lineage = links{}, links{}, lineageIndex{}
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()
-	b.indexTriggers()
+	b.indexTriggers(true)
 	b.countFirings()
 	b.indexLogs()
 	b.day = daySize{}

@@ -90,6 +90,11 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 	b.queueOf(space).follow(in, l, sign)
 	b.patterns.follow(in, l, sign, b)
 	b.countForFollowers(l, sign)
+	for _, w := range b.triggers.stalls {
+		if w.on.Match(l.Key) {
+			w.items.Add(l, sign)
+		}
+	}
 	switch {
 	case !space.expires(l):
 	case l.Lineage.GetSparedFor() != "":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/stall"
 )
 
 // The memory budget bounds what all boards together take on a node. Every node must refuse the same
@@ -101,7 +102,7 @@ func (b *board) bookkeepingMemory() int {
 	records := keptTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() + pairTable.on(b).len() +
 		waitTable.on(b).len() + memberTable.on(b).len() + runsTable.on(b).len()
 	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()+triggerTable.on(b).len()) +
-		readersMemory*readerTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) +
+		readersMemory*readerTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) +
 		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory() + b.lineage.runs.memory + b.lineage.ancestry.memory
 }
 

@@ -243,6 +243,7 @@ func (s *State) DropBoard(name string) {
 func (s *State) touch(b *board) {
 	s.touched[b.name] = b
 	s.followRetention(b)
+	s.followStalls(b)
 	s.noteFollowUps(b)
 	s.noteOwedItems(b)
 	s.noteSparedItems(b)
@@ -282,6 +283,7 @@ const (
 	DeadlineWait                              // the end of a claim's wait; ID is its number
 	DeadlineRetention                         // done items that their namespace no longer keeps
 	DeadlineRate                              // grants that stop counting against a rate; ID is the pattern of the rule
+	deadlineStall                             // the earliest clock of the triggers on stalls
 )
 
 // Before tells whether d is handled earlier than o.

@@ -12,7 +12,7 @@ import (
 
 var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: by name
 
-const lastTriggerEvent = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+const lastTriggerEvent = onStalled
 
 // triggerIndex is what a board derives from its triggers.
 type triggerIndex struct {
@@ -20,6 +20,7 @@ type triggerIndex struct {
 	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
 	catchingUp string                                      // the first that is
 	awaited    []*boardpb.Trigger                          // those that a step may wait for; their counts and depths may be out of date
+	stalls     []*stallWatch
 }
 
 func (e *encoder) trigger(board string, v *boardpb.Trigger) Sum {
@@ -28,7 +29,7 @@ func (e *encoder) trigger(board string, v *boardpb.Trigger) Sum {
 	return e.sum()
 }
 
-func (b *board) indexTriggers() {
+func (b *board) indexTriggers(recounting bool) {
 	index := triggerIndex{}
 	triggerTable.on(b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
 		t := r.newest()
@@ -44,6 +45,9 @@ func (b *board) indexTriggers() {
 		if t.Event == onDone || t.CatchingUp {
 			index.awaited = append(index.awaited, t)
 		}
+		if t.Event == onStalled {
+			index.stalls = append(index.stalls, b.watchStalls(r, p, recounting))
+		}
 		if index.count++; t.CatchingUp && index.catchingUp == "" {
 			index.catchingUp = name
 		}
@@ -58,13 +62,13 @@ func (x *Txn) commitTriggers(at uint64) {
 		return !existed || ch.drop || old.CatchingUp != ch.v.CatchingUp
 	})
 	if commitPlain(x, at, triggerTable, (*encoder).trigger); outdated {
-		x.b.indexTriggers()
+		x.b.indexTriggers(false)
 	}
 }
 
-// triggers gives a fork the triggers that its rev had, as far as they still exist.
+// triggers gives a fork the triggers that its rev had, as far as they still exist. Its stalls begin anew.
 func (f *forking) triggers() {
-	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool { return t.Rev > f.then.Rev() || f.carry("trigger", t, 0) })
+	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool { return t.Rev > f.then.Rev() || f.carry("trigger", withStall(t, nil), 0) })
 }
 
 // CheckItemPrefix says why a number cannot follow a prefix to make a key, or returns "".
@@ -81,7 +85,7 @@ func CheckItemPrefix(prefix string) string {
 func isSoundTrigger(t *boardpb.Trigger) bool {
 	_, why := ParsePattern(t.On)
 	return why == "" && CheckName(t.Name) == "" && CheckItemPrefix(t.Post) == "" && t.Event > 0 && t.Event <= lastTriggerEvent &&
-		t.Author != "" && len(t.Author) <= MaxPrincipal
+		t.Author != "" && len(t.Author) <= MaxPrincipal && hasSoundStall(t)
 }
 
 func (s *soundness) triggers() {

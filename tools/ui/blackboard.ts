@@ -115,6 +115,17 @@ export function blackboardTests() {
     await see(page, "<img src=x> a\\u{202e}b");
   });
 
+  test("Needs you: a stalled queue has a row until an item is completed", async (t) => {
+    const { call, post, claim } = await newBoard("standstill");
+    await call("triggers", { name: "night", on: "claims/job-*", event: "stalled", post: "claims/notify-", stalled_for_ms: 1000 });
+    await post(["job-1"]);
+    const page = await open(t, "standstill/now");
+    await see(page, "no worker takes its items");
+    await see(page, "raftboard work 'claims/job-*' -b standstill -- COMMAND");
+    await call(`claims/${(await claim("job-1", "planner")).lease}/complete`, {});
+    await see(page, "Nothing is stalled");
+  });
+
   test("Board: triggers show their items, a circle and a lack of room", async (t) => {
     const { call, post, claim } = await newBoard("circle");
     await call("triggers", { name: "again", on: "claims/**", event: "done", post: "claims/again/", max_depth: 1 });

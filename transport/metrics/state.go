@@ -106,11 +106,13 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.gauge("raftboard_memory_budget_bytes", "The memory budget, beyond which new work is refused; from feature level 3 on.",
 			float64(fsmstate.BudgetOf(view.Cluster()).Bytes))
 	}
+	o.stall(0, "", "", "") // so that the metric exists while nothing is stalled
 	var rest totals
 	var fullest float64
 	for i, name := range view.BoardNames() {
 		t := totalsOf(view.Board(name))
 		fullest = max(fullest, t.fullness)
+		o.stalls(name, view.Board(name))
 		if i >= boardLabels {
 			rest.add(t)
 			continue
@@ -223,6 +225,20 @@ func (o out) board(name string, t totals) {
 	for kind, n := range map[string]uint64{"paused": t.paused, "limited": t.limited, "open": t.open} {
 		o.gauge("raftboard_queue_rules", "Queue rules that pause, limit or keep open; one rule may do all three.", float64(n), "board", name, "kind", kind)
 	}
+}
+
+// stalls names every board, because an alert must say where to look. Only a stall has a series.
+func (o out) stalls(name string, b *fsmstate.Board) {
+	b.Triggers(func(t *boardpb.Trigger) bool {
+		if cause := t.Stall.GetCause(); cause != "" {
+			o.stall(1, name, t.Name, cause)
+		}
+		return true
+	})
+}
+
+func (o out) stall(value float64, board, trigger, cause string) {
+	o.gauge("raftboard_queue_stalled", "1 while the pattern of a trigger on stalls is stalled.", value, "board", board, "trigger", trigger, "cause", cause)
 }
 
 // boardCounters is for single boards only. A sum falls when a board leaves it, which rate() reads as a reset.

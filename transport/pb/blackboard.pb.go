@@ -396,6 +396,7 @@ type TriggerRow struct {
 	Trigger       *pb.Trigger            `protobuf:"bytes,1,opt,name=trigger,proto3" json:"trigger,omitempty"`
 	Waiting       uint64                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // events whose items are not posted yet, as on a full board
 	Removed       bool                   `protobuf:"varint,3,opt,name=removed,proto3" json:"removed,omitempty"` // it is listed only because of those
+	Warning       string                 `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`  // a queue rule can hold up its notices of stalls
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -451,6 +452,13 @@ func (x *TriggerRow) GetRemoved() bool {
 	return false
 }
 
+func (x *TriggerRow) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 var File_transport_pb_blackboard_proto protoreflect.FileDescriptor
 
 const file_transport_pb_blackboard_proto_rawDesc = "" +
@@ -487,12 +495,13 @@ const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\ttruncated\x18\r \x01(\bR\ttruncated\"\x0f\n" +
 	"\rTriggersQuery\"F\n" +
 	"\x0eTriggersAnswer\x124\n" +
-	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"w\n" +
+	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"\x91\x01\n" +
 	"\n" +
 	"TriggerRow\x125\n" +
 	"\atrigger\x18\x01 \x01(\v2\x1b.raftboard.board.v1.TriggerR\atrigger\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12\x18\n" +
-	"\aremoved\x18\x03 \x01(\bR\aremovedB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\aremoved\x18\x03 \x01(\bR\aremoved\x12\x18\n" +
+	"\awarning\x18\x04 \x01(\tR\awarningB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_blackboard_proto_rawDescOnce sync.Once

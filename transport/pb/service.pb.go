@@ -2012,6 +2012,7 @@ type RuleRow struct {
 	Running       uint32                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
 	RecentGrants  uint32                 `protobuf:"varint,4,opt,name=recent_grants,json=recentGrants,proto3" json:"recent_grants,omitempty"` // those that count against its rate
 	HoldsBack     string                 `protobuf:"bytes,5,opt,name=holds_back,json=holdsBack,proto3" json:"holds_back,omitempty"`           // why it allows no grant now: paused, running_limit, rate_limit, budget or budget_reserved; "": it allows one
+	Warning       string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                                // it can hold up the notices of a trigger on stalls
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2077,6 +2078,13 @@ func (x *RuleRow) GetRecentGrants() uint32 {
 func (x *RuleRow) GetHoldsBack() string {
 	if x != nil {
 		return x.HoldsBack
+	}
+	return ""
+}
+
+func (x *RuleRow) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -13352,14 +13360,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"RulesQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\":\n" +
 	"\vRulesAnswer\x12+\n" +
-	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xd7\x01\n" +
+	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xf1\x01\n" +
 	"\aRuleRow\x121\n" +
 	"\x04rule\x18\x01 \x01(\v2\x1d.raftboard.board.v1.QueueRuleR\x04rule\x12;\n" +
 	"\x06counts\x18\x02 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x18\n" +
 	"\arunning\x18\x03 \x01(\rR\arunning\x12#\n" +
 	"\rrecent_grants\x18\x04 \x01(\rR\frecentGrants\x12\x1d\n" +
 	"\n" +
-	"holds_back\x18\x05 \x01(\tR\tholdsBack\"$\n" +
+	"holds_back\x18\x05 \x01(\tR\tholdsBack\x12\x18\n" +
+	"\awarning\x18\x06 \x01(\tR\awarning\"$\n" +
 	"\fEndingsQuery\x12\x14\n" +
 	"\x05loops\x18\x01 \x03(\tR\x05loops\"@\n" +
 	"\rEndingsAnswer\x12/\n" +

@@ -158,3 +158,17 @@ def test_another_board_is_not_told_of_the_item(board, connect, options):
         assert twin.get(lease.key)
         twin.append("findings/a", "twin")
     assert depths(twin) == {"twin": 1}
+
+
+def test_a_stall_posts_a_notice_and_a_rule_over_it_warns(board, caplog):
+    night = dict(on="claims/jobs/*", post="claims/notify/", event="stalled")
+    with pytest.raises(raftboard.Error, match="1 second"):
+        board.add_trigger("night", stalled_for=0, **night)
+    board.add_trigger("night", stalled_for=1, **night)
+    board.post("claims/jobs/a", 1)
+    with board.claim(next="claims/notify/*", wait=30) as notice:
+        row = board.triggers()[1]
+        assert (row.cause, row.reason, row.stalled_for_ms) == ("no_worker", notice.input["reason"], 1000)
+    board.pause_queue("claims/**")
+    assert "can hold up the notices of the trigger night" in caplog.text
+    assert "can hold up" in board.add_trigger("night", **night).warning

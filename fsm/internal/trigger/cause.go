@@ -17,6 +17,7 @@ const (
 	onParked      = boardpb.TriggerEvent_TRIGGER_EVENT_PARKED
 	onInvalidated = boardpb.TriggerEvent_TRIGGER_EVENT_INVALIDATED
 	onQuestion    = boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION
+	onStalled     = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 )
 
 // matching lists the triggers of an event of the feed.

@@ -5,7 +5,8 @@
 // Advance posts it later. The events of these posts fire nothing themselves.
 //
 // manage.go adds and removes triggers, cause.go describes an event, fire.go decides when its items are posted,
-// item.go makes one, and existing.go goes through what was there before a trigger.
+// item.go makes one, and existing.go goes through what was there before a trigger. stall.go posts the notices of
+// stalls, which come from time and not from an event.
 //
 // One commit posts about 1,000 items. Claims and matching writes wait while later commits post the rest.
 package trigger

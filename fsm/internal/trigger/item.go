@@ -117,9 +117,7 @@ func extend(chain, name string) string {
 // input is the JSON of an item. triggerinput.Withheld relies on what others wrote standing after the depth.
 func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []byte {
 	out := append(make([]byte, 0, 256+len(f.Value)), '{')
-	for _, field := range [...][2]string{{"ref", ref}, {"key", f.Key}, {"author", f.Author}, {"trigger", t.Name}, {"event", t.Event.Word()}} {
-		out = append(appendString(append(appendString(out, field[0]), ':'), field[1]), ',')
-	}
+	out = appendFields(out, [][2]string{{"ref", ref}, {"key", f.Key}, {"author", f.Author}, {"trigger", t.Name}, {"event", t.Event.Word()}})
 	out = strconv.AppendUint(append(out, `"depth":`...), uint64(f.Depth)+1, 10)
 	if f.Reason != "" {
 		out = appendString(append(out, `,"reason":`...), f.Reason)
@@ -131,6 +129,13 @@ func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []by
 		return append(out, `,"value_omitted":true}`...)
 	}
 	return append(append(append(out, `,"value":`...), f.Value...), '}')
+}
+
+func appendFields(out []byte, fields [][2]string) []byte {
+	for _, field := range fields {
+		out = append(appendString(append(appendString(out, field[0]), ':'), field[1]), ',')
+	}
+	return out
 }
 
 // appendString writes a JSON string. Its bytes are replicated, and those of encoding/json change between versions of Go.

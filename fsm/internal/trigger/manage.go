@@ -24,6 +24,9 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	t := &boardpb.Trigger{Name: o.Name, On: o.On, Post: board.ItemPrefix(o.Post), Event: cmp.Or(o.Event, onWrite),
 		MaxDepth: cmp.Or(o.MaxDepth, boardpb.DefaultTriggerDepth), Author: board.Caller(x), Rev: x.Rev(), WallMs: x.Wall()}
+	if t.Event == onStalled {
+		t.StalledForMs = cmp.Or(o.StalledForMs, defaultStalledForMs)
+	}
 	if r := board.CheckTrigger(x, t); r != nil {
 		return r
 	}
@@ -37,6 +40,11 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		x.PutTrigger(t)
 	case old.On != t.On || old.Post != t.Post || old.Event != t.Event || old.MaxDepth != t.MaxDepth && !x.AtLevel(state.Level5):
 		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
+	case o.StalledForMs > 0 && o.StalledForMs != old.StalledForMs:
+		t = x.EditTrigger(t.Name)
+		if t.StalledForMs, t.MaxDepth = o.StalledForMs, cmp.Or(o.MaxDepth, t.MaxDepth); t.Stall != nil && t.Stall.Cause == "" {
+			t.Stall.CheckTMs += t.StalledForMs - old.StalledForMs
+		}
 	case o.MaxDepth > 0 && o.MaxDepth != old.MaxDepth:
 		x.EditTrigger(t.Name).MaxDepth = o.MaxDepth
 	case old.Existing || !o.Existing:

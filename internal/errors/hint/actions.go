@@ -59,6 +59,7 @@ var Actions = map[string]Action{
 	"claim-next":        {"claim", "--next $1", inLoop, `POST /claims with {"next":$1}`},
 	"claims":            {"claims", "", readsBoard, "GET /claims"},
 	"claims-parked":     {"claims", "[$1 ]--parked", readsBoard, "GET /claims?state=parked[&pattern=$1]"},
+	"failures":          {"failures", "$1", readsBoard, "GET /failures?pattern=$1"},
 	"logs":              {"logs", "$1", readsBoard, "GET /logs?key=$1"},
 	"complete":          {"complete", "$1", inLoop, ""},
 	"fail":              {"fail", "$1", inLoop, ""},

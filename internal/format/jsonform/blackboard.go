@@ -49,6 +49,11 @@ func Trigger(row *wirepb.TriggerRow) Object {
 	o.AddSet("existing", t.GetExisting())
 	o.AddSet("catching_up", t.GetCatchingUp())
 	o.AddSet("removed", row.GetRemoved())
+	o.AddSet("stalled_for_ms", t.GetStalledForMs())
+	if s := t.GetStall(); s.GetCause() != "" {
+		o = append(o, Obj("cause", s.Cause, "reason", s.Reason, "stalled_since", Time(s.SinceWallMs))...)
+	}
+	o.AddSet("warning", row.GetWarning())
 	return o
 }
 

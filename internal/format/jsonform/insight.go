@@ -22,14 +22,16 @@ func Preview(p *wirepb.Preview) Object {
 }
 
 // Failures is the failed items of a pattern, grouped by reason.
-func Failures(rev uint64, a *wirepb.FailuresAnswer) Object {
-	return Obj("rev", rev, "total", a.GetTotal(), "parked", a.GetParked(), "others", a.GetOthers(),
-		"groups", Each(a.GetGroups(), func(g *wirepb.FailureGroup) Object {
-			o := Obj("id", g.Id, "reason", g.Reason, "count", g.Count, "parked", g.Parked,
-				"example", Obj("key", g.ExampleKey, "reason", g.ExampleReason))
-			o.AddSet("time", Time(g.NewestWallMs))
-			return o
-		}))
+func Failures(rev uint64, a *wirepb.FailuresAnswer, group func(*wirepb.FailureGroup) Object) Object {
+	return Obj("rev", rev, "total", a.GetTotal(), "parked", a.GetParked(), "others", a.GetOthers(), "groups", Each(a.GetGroups(), group))
+}
+
+// FailureGroup is one of those groups.
+func FailureGroup(g *wirepb.FailureGroup) Object {
+	o := Obj("id", g.Id, "reason", g.Reason, "count", g.Count, "parked", g.Parked,
+		"example", Obj("key", g.ExampleKey, "reason", g.ExampleReason))
+	o.AddSet("time", Time(g.NewestWallMs))
+	return o
 }
 
 // Graph is the prerequisites and dependents of an item.

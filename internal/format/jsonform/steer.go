@@ -49,6 +49,7 @@ func Rule(row *wirepb.RuleRow) Object {
 	o.Add("author", r.GetAuthor())
 	o.AddSet("reason", r.GetReason())
 	o.AddSet("changed_at", Time(r.GetWallMs()))
+	o.AddSet("warning", row.GetWarning())
 	o.AddSet("counts", Counts(row.GetCounts()))
 	return o
 }

@@ -10,12 +10,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Circle names a shortest way on which the items of a trigger fire it again.
-func Circle(rows []*wirepb.TriggerRow, name string) string {
+// Warning says that a rule can hold up the notices of a trigger, or names a shortest way on which the items of a trigger fire it again.
+func Warning(rows []*wirepb.TriggerRow, name string) string {
 	rows = slices.DeleteFunc(slices.Clone(rows), (*wirepb.TriggerRow).GetRemoved)
 	first := slices.IndexFunc(rows, func(row *wirepb.TriggerRow) bool { return row.Trigger.GetName() == name })
 	if first < 0 {
 		return ""
+	}
+	if rows[first].Warning != "" {
+		return rows[first].Warning
 	}
 	ways := map[int]string{first: name}
 	for todo := []int{first}; len(todo) > 0; todo = todo[1:] {
@@ -35,6 +38,6 @@ func Circle(rows []*wirepb.TriggerRow, name string) string {
 
 // fires tells whether posting or ending an item of one trigger is an event of another. The keys of items go on with a number.
 func fires(from, to *boardpb.Trigger) bool {
-	return to.Event != boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION && to.Event != boardpb.TriggerEvent_TRIGGER_EVENT_INVALIDATED &&
+	return to.Event <= boardpb.TriggerEvent_TRIGGER_EVENT_PARKED &&
 		strings.ContainsFunc("123456789", func(digit rune) bool { return keyset.Match(to.On, from.Post+string(digit)) })
 }

@@ -36,7 +36,7 @@ func getFailures(q *request, in *struct {
 	reading
 }) (jsonform.Object, error) {
 	found, read, err := q.board.Failures(q.ctx, &wirepb.FailuresQuery{Pattern: in.Pattern, Limit: in.Limit}, q.readOptions(in.reading))
-	return jsonform.Failures(read.Rev, found), err
+	return jsonform.Failures(read.Rev, found, jsonform.FailureGroup), err
 }
 
 func getGraph(q *request, in *struct {

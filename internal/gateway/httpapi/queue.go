@@ -45,7 +45,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
-		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason?
+		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason? warning?
 			changed_at?:time counts?:Counts`,
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
 		"Rate":           "count:int per_ms:int",

@@ -18,6 +18,7 @@ type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "cancelled" 
 type Queue = Partial<Record<Status, number>> & { pattern: string };
 type Rate = { count: number; per_ms: number };
 type Rule = {
+  warning?: string;
   pattern: string;
   paused: boolean;
   max_running?: number;
@@ -223,6 +224,10 @@ type Trigger = {
   posted: number;
   waiting: number;
   catching_up?: boolean;
+  cause?: string;
+  reason?: string;
+  stalled_since?: string;
+  warning?: string;
   removed?: boolean;
 };
 type Why = { what: string; who: string; about: string; command?: string };

@@ -23,7 +23,9 @@ func ruleRows(b *state.Board, actor *boardpb.Actor, p state.Pattern) (rows []*wi
 		if concerns && r.Matcher.Overlaps(p) {
 			rule := state.CloneRule(r.QueueRule)
 			rule.Grants = nil
-			rows = append(rows, &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why})
+			row := &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why}
+			b.Triggers(func(t *boardpb.Trigger) bool { row.Warning = holdsUpNotices(b, r, t); return row.Warning == "" })
+			rows = append(rows, row)
 		}
 	}
 	return rows

@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -12,10 +13,26 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// holdsUpNotices warns if a rule can keep the notices of a stall from their worker, and otherwise returns "".
+func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) string {
+	limits := r.Paused || r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
+	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED || !r.Matcher.HasItemsOf(t.Post) || !b.Scope().Overlaps(r.Matcher) {
+		return ""
+	}
+	return fmt.Sprintf("the rule of %s covers %s*, so it can hold up the notices of the trigger %s; move the rule to a pattern that leaves them out", r.Pattern, t.Post, t.Name)
+}
+
 func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 	byRev := map[uint64]*wirepb.TriggerRow{} // a name may have been used again
+	rules := b.RuleStates()
 	b.Triggers(func(t *boardpb.Trigger) bool {
 		byRev[t.Rev] = &wirepb.TriggerRow{Trigger: t}
+		if t.Stall.GetCause() != "" && !t.Stall.Notified {
+			byRev[t.Rev].Waiting = 1
+		}
+		for _, r := range rules {
+			byRev[t.Rev].Warning = cmp.Or(byRev[t.Rev].Warning, holdsUpNotices(b, r, t))
+		}
 		return true
 	})
 	b.Firings(func(f *boardpb.Firing) bool {

@@ -50,6 +50,7 @@ class Rule(Record):
     holds_back: str = ""
     author: str
     reason: str = ""
+    warning: str = ""  # Set, and logged when the rule changes, if it can hold up the notices of a stall.
     counts: dict[str, int] = field(default_factory=dict, hash=False)
 
     @classmethod
@@ -150,7 +151,11 @@ class RuleCalls(Client):
             answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
-        return [Rule.parse(rule) for rule in answer.get("rules", ())]
+        rules = [Rule.parse(rule) for rule in answer.get("rules", ())]
+        for rule in rules:
+            if rule.warning and rule.pattern == pattern:
+                log.warning("%s", rule.warning)
+        return rules
 
 
 def _warn_of(effect: str, pattern: str, rules: list[Rule]) -> None:

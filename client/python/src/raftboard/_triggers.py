@@ -6,7 +6,7 @@ from typing import Literal
 from ._client import Client
 from ._engine import log
 from ._errors import Error, needs_new_node
-from ._records import Object, Record
+from ._records import Object, Record, millis
 from ._session import Request, get
 from ._session import post as post_request
 
@@ -17,6 +17,7 @@ class Trigger(Record):
 
     `waiting` counts events whose items are not posted yet, as on a full board. A `removed` trigger is listed
     only because of those. One that is `catching_up` still goes through what was there before it.
+    While the pattern of a trigger on stalls is stalled, it has a `cause`, and a `reason` with the next command.
     """
 
     name: str
@@ -32,6 +33,11 @@ class Trigger(Record):
     existing: bool = False
     catching_up: bool = False
     removed: bool = False
+    stalled_for_ms: int = 0
+    cause: str = ""
+    reason: str = ""
+    stalled_since: str = ""
+    warning: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -42,7 +48,7 @@ class TriggerChange(Record):
     items: str
     changed: bool
     rev: int
-    warning: str = ""  # Set, and logged, if the trigger feeds itself.
+    warning: str = ""  # Set, and logged, if the trigger feeds itself or a rule can hold up its notices.
 
 
 class TriggerCalls(Client):
@@ -52,9 +58,10 @@ class TriggerCalls(Client):
         *,
         on: str,
         post: str,
-        event: Literal["write", "done", "parked", "invalidated", "question"] = "write",
+        event: Literal["write", "done", "parked", "invalidated", "question", "stalled"] = "write",
         existing: bool = False,
         max_depth: int | None = None,
+        stalled_for: float | None = None,
     ) -> TriggerChange:
         """Make the board post one item under the prefix `post` for each event that matches the pattern `on`.
 
@@ -62,8 +69,12 @@ class TriggerCalls(Client):
         `existing` also covers what is there already. An item that more than `max_depth` triggers in a row have led
         to is parked; the default is 8. Adding the same trigger again changes only its `max_depth`, if you give one.
         Another one of that name raises an Error. The caller must be an orchestrator or an operator.
+
+        The event "stalled" posts one item with a `cause` and a `reason` when `on` has had work that could be due, but
+        no completion, for `stalled_for` seconds. The default is 900, and adding the trigger again can change it.
         """
         body = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
+        body["stalled_for_ms"] = None if stalled_for is None else millis(stalled_for) or -1  # 0 is not the default.
         change = TriggerChange.parse(await self._about_triggers(post_request("triggers", **body)))
         if change.warning:
             log.warning("%s", change.warning)

@@ -97,6 +97,9 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 	if rule := change.after.GetRule(); rule.GetPaused() && op.Reason != "" && rule.GetReason() != op.Reason {
 		a.console.Warn("note: for as long as a pause lasts, its rule keeps the reason that the pause began with")
 	}
+	if warning := change.after.GetWarning(); warning != "" {
+		a.console.Warn("warning: %s", warning)
+	}
 	// A rule may come before its items, but a typing error looks the same.
 	if own := change.after; own != nil && !own.GetRule().GetOpen() && change.before == nil && describeCounts(own.GetCounts()) == "" {
 		a.console.Suggest("note: no item matches {word $pattern} yet; the rule also applies to items that are posted later", op.Pattern)

@@ -1,7 +1,9 @@
 package steer
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -14,6 +16,7 @@ import (
 
 func (a *app) retryCommand() *cobra.Command {
 	var opts client.RetryOptions
+	var failure string
 	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled or done items back in the queue",
 		Long: `The items get all their attempts again, and prerequisites go first. The next claimant gets the note,
 and the earlier result of an item that was done. --status delayed ends the items' delays.
@@ -29,11 +32,18 @@ raftboard run --claim claims/fetch -- true
 raftboard retry claims/fetch --status done --note "use the new address"`},
 		action{verb: "retry", past: "retried", byDefault: statuses{parked}, others: statuses{cancelled, done, delayed},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
+				if pattern := items.Pattern; failure != "" {
+					var err error
+					if items, err = failedWith(ctx, b, items, failure); err != nil || len(items.Keys) == 0 {
+						return client.Steered{}, cmp.Or(err, cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no item of "+pattern+" has the failure "+failure,
+							a.console.Hint("{failures $pattern} shows the groups", pattern)))
+					}
+				}
 				return b.Retry(ctx, items, opts)
 			},
 			remarks: stoppedItems, afterwards: a.noteOutdated,
 			belowLevel3: func(s selection) string {
-				if opts.Dependents {
+				if opts.Dependents || failure != "" {
 					return ""
 				}
 				return a.retryOneByOne(s)
@@ -46,6 +56,12 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			}}, nil)
 	c.Flags().StringVar(&opts.Note, "note", "", "give this note to whoever claims the items next")
 	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also redo the done and running items that used a result which is or was sent back")
+	c.Flags().Func("failure", "retry only the group with this `id`, which raftboard failures shows", func(id string) error {
+		if failure = id; id == "" { // an empty variable must not widen the selection
+			return errors.New("give the id of a group")
+		}
+		return nil
+	})
 	return c
 }
 

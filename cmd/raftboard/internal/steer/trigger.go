@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,13 +15,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/triggertext"
+	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
 
 const addExample = `raftboard trigger add verify --on 'findings/**' --post claims/verify/`
 
 func (a *app) triggerCommand() *cobra.Command {
-	return cli.Noun(cli.Verb{Use: "trigger", Short: "Post an item for each new finding, result or question",
+	return cli.Noun(cli.Verb{Use: "trigger", Short: "Post an item for each new finding, result, question or stall",
 		Long: `The board posts exactly one item for each matching event, and "raftboard work" runs your program on it.
 Adding or removing a trigger needs the orchestrator or operator role.`,
 		Example: addExample + `
@@ -35,10 +37,14 @@ func (a *app) addTriggerCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger",
 		Long: `Each item's input is a JSON object with the ref, key, author and value of its cause, and its result
 cites that ref. For the event question, PATTERN matches the name of the agent that asks a person, and
-you can leave it out. Adding the same trigger again changes only its --max-depth, if you give one.
-The command warns if the items would fire their own trigger, directly or through others.`,
+you can leave it out. Adding the same trigger again changes only its --max-depth and --stalled-for.
+The command warns if the items would fire their own trigger, directly or through others.
+
+The event stalled posts one item when PATTERN has had work that could be due, but no completion, for
+--stalled-for. Its input has a cause, and a reason with the next command. It fires again after progress.`,
 		Example: addExample + ` --existing
-raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify/`,
+raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify/
+raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/notify/`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return exitcode.Usagef("put the pattern in quotes after --on, so that your shell does not expand it",
@@ -58,10 +64,15 @@ raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify
 		}})
 	c.Flags().StringVar(&op.On, "on", "", "react to the keys of this `pattern`")
 	c.Flags().StringVar(&op.Post, "post", "", "begin the key of each item with this `prefix`, such as claims/verify/ or claims/verify-")
-	c.Flags().StringVar(&event, "event", "write", "react to this event: write, done, parked, invalidated or question")
+	c.Flags().StringVar(&event, "event", "write", "react to this event: write, done, parked, invalidated, question or stalled")
 	c.Flags().BoolVar(&op.Existing, "existing", false, "also post an item for what is there already")
 	c.Flags().Uint32Var(&op.MaxDepth, "max-depth", boardpb.DefaultTriggerDepth, "park an item that more than this many triggers in a row have led to")
-	cli.CompleteFlag(c, "event", cobra.FixedCompletions([]string{"write", "done", "parked", "invalidated", "question"}, cobra.ShellCompDirectiveNoFileComp))
+	c.Flags().Func("stalled-for", "with --event stalled, post after this `duration` without a completion (default 15m)", func(text string) error {
+		d, err := units.ParseDuration(text)
+		op.StalledForMs = max(1, d.Milliseconds()) // 0 must be refused, and not mean the default
+		return err
+	})
+	cli.CompleteFlag(c, "event", cobra.FixedCompletions([]string{"write", "done", "parked", "invalidated", "question", "stalled"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }
 
@@ -71,7 +82,7 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	}
 	switch {
 	case op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_UNSPECIFIED:
-		return exitcode.Usagef("give write, done, parked, invalidated or question", "--event names no event")
+		return exitcode.Usagef("give write, done, parked, invalidated or question; for a queue that stands still, give stalled", "--event names no event")
 	case op.On == "" || op.Post == "":
 		return exitcode.Usagef(a.console.Hint("{trigger-add $name}", op.Name), "a trigger needs --on and --post")
 	}
@@ -93,13 +104,15 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	text := "added the trigger " + op.Name
 	if r.GetTally().GetChanged() == 0 {
 		text = "the trigger " + op.Name + " exists already"
+	} else if op.StalledForMs > 0 && now != nil && now.Rev < r.GetRev() {
+		text = fmt.Sprintf("the trigger %s now fires after %v", op.Name, time.Duration(op.StalledForMs)*time.Millisecond)
 	} else if op.MaxDepth > 0 && now != nil && now.Rev < r.GetRev() {
 		text = fmt.Sprintf("the trigger %s now has the maximum depth %d", op.Name, op.MaxDepth)
 	}
 	if op.Existing && now.GetCatchingUp() {
 		defer a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
 	}
-	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Circle(got.GetTriggers(), op.Name))
+	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Warning(got.GetTriggers(), op.Name))
 }
 
 func (a *app) printTriggerChange(name string, r *boardpb.Result, text, warning string) error {
@@ -141,18 +154,28 @@ func (a *app) listTriggersCommand() *cobra.Command {
 				view.Lines, view.Names = append(view.Lines, render.From(jsonform.Trigger(row))), append(view.Names, t.GetName())
 				view.Table.Row(t.GetName(), t.GetEvent().Word(), t.GetOn(), t.GetPost()+"*", fmt.Sprint(t.GetPosted()), fmt.Sprint(t.GetMaxDepth()),
 					t.GetAuthor(), render.Time(t.GetWallMs()), triggerNote(row))
+				if s := t.GetStall(); s.GetCause() != "" {
+					defer a.console.Warn("note: %s", s.Reason)
+				}
+				if row.GetWarning() != "" {
+					defer a.console.Warn("warning: %s", row.Warning)
+				}
 			}
 			return a.console.Out.Print(view)
 		})})
 }
 
 func triggerNote(row *wirepb.TriggerRow) string {
-	switch {
+	switch t := row.GetTrigger(); {
 	case row.GetRemoved():
 		return fmt.Sprintf("removed, with %d more to post when the board has room", row.GetWaiting())
 	case row.GetWaiting() > 0:
 		return fmt.Sprintf("%d more to post, as far as the board has room", row.GetWaiting())
-	case row.GetTrigger().GetCatchingUp():
+	case t.GetStall().GetCause() != "":
+		return fmt.Sprintf("stalled since %s (%s)", render.Time(t.Stall.SinceWallMs), t.Stall.Cause)
+	case t.GetStalledForMs() > 0:
+		return fmt.Sprintf("fires after %v without a completion", time.Duration(t.StalledForMs)*time.Millisecond)
+	case t.GetCatchingUp():
 		return "still posting for what existed, as far as the board has room"
 	}
 	return "-"

@@ -224,6 +224,13 @@ groups:
           summary: Board {{ $labels.board }} has parked items that need a person.
           runbook_url: docs/monitoring.md#work-is-stuck
 
+      - alert: RaftboardQueueStalled
+        expr: max by (namespace, job, board, trigger, cause) (raftboard_queue_stalled{job="raftboard"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The queue of the trigger {{ $labels.trigger }} is stalled ({{ $labels.cause }}). `raftboard trigger list -b {{ $labels.board }}` says what to do.
+          runbook_url: docs/triggers.md#when-a-queue-stalls
+
       - alert: RaftboardLeasesExpiring
         expr: max by (namespace, job, board) (increase(raftboard_claims_expired_total{job="raftboard"}[5m])) > 10
         for: 10m

@@ -238,6 +238,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'raftboard_queue_stalled{job="raftboard",instance="n1"}', values: 0x60}
+      - {series: 'raftboard_queue_stalled{job="raftboard",instance="n1",board="b",trigger="night",cause="budget"}', values: _x20 1x9 stale}
+      - {series: 'raftboard_queue_stalled{job="raftboard",instance="n2",board="b",trigger="night",cause="budget"}', values: _x20 1x9 stale}
+    alert_rule_test:
+      - {alertname: RaftboardQueueStalled, eval_time: 19m}
+      - alertname: RaftboardQueueStalled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, board: b, trigger: night, cause: budget}
+            exp_annotations:
+              summary: The queue of the trigger night is stalled (budget). `raftboard trigger list -b b` says what to do.
+              runbook_url: docs/triggers.md#when-a-queue-stalls
+      - {alertname: RaftboardQueueStalled, eval_time: 30m}
+
+  - interval: 1m
+    input_series:
       - {series: 'raftboard_claims_expired_total{job="raftboard",instance="n1",board="b"}', values: 0+1x19 39+20x60}
     alert_rule_test:
       - {alertname: RaftboardLeasesExpiring, eval_time: 29m}

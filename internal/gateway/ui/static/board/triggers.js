@@ -1,6 +1,6 @@
 // The triggers of a board, and the items that they could not post yet.
 import { number, plural } from "../format.js";
-import { badge, card, html, itemsLink, table } from "../widgets.js";
+import { age, badge, card, html, itemsLink, table } from "../widgets.js";
 
 /** @param {Trigger[]} triggers @param {string} board */
 export function waitingNotice(triggers, board) {
@@ -12,6 +12,14 @@ export function waitingNotice(triggers, board) {
       <code>raftboard board settings max_board_bytes=SIZE -b ${board}</code></span></p>`
   );
 }
+
+/** Each has the sentence of its notice. @param {Trigger[]} triggers */
+export const stallTable = (triggers) =>
+  table(triggers, (t) => t.name, [
+    ["Status", () => badge("stalled"), "status"],
+    ["Queue", (t) => html`${itemsLink(t.on)}<small class="below">no completion for ${age(t.stalled_since, "")}</small>`, "name"],
+    ["Details", (t) => t.reason?.split(/(raftboard .*)/).map((part, i) => (i === 1 ? html`<code>${part}</code>` : part)), "text"],
+  ]);
 
 /** @type {Column<Trigger>[]} */
 const COLUMNS = [

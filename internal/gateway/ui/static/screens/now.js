@@ -1,6 +1,7 @@
 import { bulkRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
 import { isQuiet, place } from "../attempts.js";
+import { stallTable } from "../board/triggers.js";
 import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, number, plural } from "../format.js";
@@ -54,20 +55,23 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Session} session */
-function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, { cluster, counts, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Loaded<{triggers: Trigger[]}>} listed @param {Session} session */
+function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, listed, { cluster, counts, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
-  const count =
+  const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
+  const others =
     asked + quiet.length + stalled.total + parked.total + heldUp.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
+  const count = stalls.length + others;
   const body = html`<div class="needs">
+    ${show(listed, () => stallTable(stalls))}
     ${show(questions, (page) => [
       h(QuestionList, { page }),
       page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(asked)} questions</a></footer>`,
     ])}
-    ${count === 0 && questions.data && backingOff.data && empty("Nothing is stalled, parked or in conflict.")}
+    ${count === 0 && questions.data && backingOff.data && listed.data && empty("Nothing is stalled, parked or in conflict.")}
     ${table(notes, (note) => note, [
       ["Status", () => badge("warning"), "status"],
       ["Where", () => html`<a class="key" href=${href("cluster")}>cluster</a>`, "name"],
@@ -203,12 +207,14 @@ export function Now() {
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
   const hasQueue = !counts?.without.includes("lease");
   const backingOff = useLive(async (get) => (hasQueue ? loadBackingOff(get, scope) : []), [hasQueue, scope], { everyMs: 3000 });
+  const hasStalls = hasQueue && (session.cluster?.level ?? 0) >= 5;
+  const triggers = useLive(async (get) => (hasStalls ? get("triggers") : { triggers: [] }), [hasStalls], { everyMs: 3000 });
   const loadedQueues = useQueues();
   const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];
   return html`
     ${pausedQueues(rows)}
     <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>
-    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, backingOff, session)))}
+    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, backingOff, triggers, session)))}
     ${counts && show(loadedQueues, () => queues(rows, counts))}
     ${hasQueue && h(CurrentRuns, {})}
     ${items.data && heldItems(items.data.held)}`;

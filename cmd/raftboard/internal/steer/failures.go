@@ -1,0 +1,68 @@
+package steer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/format/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) failuresCommand() *cobra.Command {
+	query := &wirepb.FailuresQuery{}
+	c := cli.Leaf(cli.Verb{Use: "failures [PATTERN]", Short: "Group the failed items by reason",
+		Long: `Reasons that differ only in numbers, ids and keys form one group. It has the parked items, and those
+that will be tried again. Each group comes with the command that retries its parked items.`,
+		Example: `raftboard failures 'claims/*'`,
+		Args:    cobra.MaximumNArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			query.Pattern = cli.AsPattern(cmp.Or(append(args, "**")...))
+			found, read, err := b.Failures(ctx, query, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			view := render.View{Lines: []render.Object{}, Names: []string{},
+				Text: fmt.Sprintf("%s, %d parked", cli.CountOf(found.GetTotal(), "failed item"), found.GetParked())}
+			view.Object = render.From(jsonform.Failures(read.Rev, found, func(g *wirepb.FailureGroup) jsonform.Object {
+				o := jsonform.FailureGroup(g)
+				view.Text += fmt.Sprintf("\n\n%s, %d parked: %q\n  newest: %s", cli.CountOf(g.Count, "item"), g.Parked, g.Reason, a.console.Hint("{why $key}", g.ExampleKey))
+				if retry := a.console.Hint("{retry $pattern --failure $id}", query.Pattern, g.Id); g.Parked > 0 {
+					o.Add("retry", retry)
+					view.Text += "\n  retry:  " + retry
+				}
+				view.Lines, view.Names = append(view.Lines, render.From(o)), append(view.Names, g.Id)
+				return o
+			}))
+			if found.GetOthers() > 0 {
+				defer a.console.Warn("note: smaller groups have %s; raise --limit, or give a narrower pattern", cli.CountOf(found.Others, "more item"))
+			}
+			return a.console.Out.Print(view)
+		})})
+	c.Flags().Uint32Var(&query.Limit, "limit", 20, "show this `number` of groups, the largest first; at most 100")
+	c.ValidArgsFunction = a.completer.Queues
+	return c
+}
+
+// failedWith narrows a selection to one group of failures. Its keys are in the order of posting, which puts prerequisites first.
+func failedWith(ctx context.Context, b *client.Board, items client.Selection, id string) (client.Selection, error) {
+	places := map[string]uint64{}
+	for query := (&wirepb.SearchQuery{Pattern: items.Pattern, Failure: id, Limit: 1000}); ; {
+		page, read, err := b.Search(ctx, query, client.ReadOptions{})
+		for _, row := range page.GetRows() {
+			places[row.GetLease().GetLease().GetKey()] = row.GetLease().GetLease().GetPostedPos()
+		}
+		items.UpToRev = cmp.Or(items.UpToRev, read.Rev) // an item that fails again meanwhile may have another reason
+		if query.After = page.GetNext(); query.After == "" {
+			items.Pattern, items.Keys = "", slices.SortedFunc(maps.Keys(places), func(x, y string) int { return cmp.Or(cmp.Compare(places[x], places[y]), cmp.Compare(x, y)) })
+			return items, err
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package trigger
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/stall"
+)
+
+const (
+	defaultStalledForMs = 15 * 60_000
+	recheckMs           = 60_000 // how often the cause of a stall is brought up to date
+)
+
+// constant: what a notice says of each cause. These bytes are replicated, so they cannot come from the table of hints.
+var stallAdvice = map[string]string{
+	"no_worker":  "no worker takes its items. Start one: raftboard work $on -- COMMAND",
+	"outage":     "its attempts fail. See why: raftboard failures $on",
+	"postponed":  "its jobs keep postponing, or its workers rest. See the workers and the items: raftboard who$board; raftboard claims $on",
+	"budget":     "a budget is spent. Raise it: raftboard queue limit $rule --budget NAME=AMOUNT",
+	"paused":     "it is paused. Resume it: raftboard queue resume $rule",
+	"rate_limit": "a rate limit is used up. Raise it: raftboard queue limit $rule --rate RATE",
+	"running":    "its jobs are still running, and may hang. See them: raftboard claims $on",
+	"busy":       "its workers or its running limit are taken up by other items. See by which: raftboard who$board",
+	"full":       "its attempts fail, and the board or the cluster is full. See which: raftboard status; raftboard stats$board",
+	"parked":     "its items were parked. See why: raftboard failures $on",
+	"blocked":    "other items need some that are parked. See why: raftboard failures $on",
+}
+
+// NoticeStalls names the cause of each stall, and posts the notices of new ones. Fire must have run before.
+func NoticeStalls(x *state.Txn) {
+	x.Stalled(func(name string, on state.Pattern, items stall.Items) bool {
+		x.Budget().Spend(4 * budget.Change)
+		t, onBoard := x.EditTrigger(name), ""
+		if x.BoardName() != state.DefaultBoard {
+			onBoard = " -b " + x.BoardName()
+		}
+		cause, rule := causeOfStall(x, t, on, items)
+		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard)
+		s := t.Stall
+		s.Cause, s.Reason, s.CheckTMs = cause, t.On+" is stalled: "+words.Replace(stallAdvice[cause]), x.T()+min(t.StalledForMs, recheckMs)
+		s.Notified = s.Notified || postNotice(x, t)
+		return !x.Budget().Spent()
+	})
+}
+
+// causeOfStall also returns the pattern of the rule that is the cause, if one is.
+func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause, rule string) {
+	crew := attempts.Crew{Board: x}
+	serving, failing, resting := 0, 0, 0
+	x.Workers(func(w *boardpb.Loop) {
+		if attempts.WorksOn(w, on) {
+			serving++
+		}
+	})
+	next, hold := nextItem(x, on)
+	// Attempts that ended early in a stall do not explain the rest of it.
+	tried := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2) || items.Delayed > 0 && items.Held+items.Ready == 0
+	switch {
+	case items.Due() == 0 && t.Stall.Parked:
+		return "parked", ""
+	case items.Due() == 0:
+		return "blocked", ""
+	case hold.Why == boardpb.FieldPaused, hold.Why == boardpb.FieldBudget, hold.Why == boardpb.FieldRateLimit && !tried:
+		return hold.Why, hold.Rule.Pattern
+	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
+		return "no_worker", ""
+	case resting > failing && items.Held == 0, failing == 0 && tried && items.Postponed > items.Failed:
+		return "postponed", ""
+	case (failing > 0 || tried) && !x.HasRoom(0):
+		return "full", ""
+	case failing > 0 || tried:
+		return "outage", ""
+	case items.Held > 0:
+		return "running", ""
+	}
+	return "busy", ""
+}
+
+// nextItem returns an item that is open to all or assigned to a worker, or else the rule that holds those back.
+func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
+	spaces := x.ClaimedSpaces(on)
+	look := func(principal string) {
+		x.Budget().Spend(budget.Read)
+		claimant := x.Claimant(principal, true)
+		key, hold = cmp.Or(key, x.FirstClaimable(on, spaces, claimant, 0)), cmp.Or(hold, x.PatternHold(on, spaces, claimant))
+	}
+	look("")
+	if x.Workers(func(w *boardpb.Loop) { look(w.Principal) }); key != "" {
+		return key, state.Hold{}
+	}
+	return "", hold
+}
+
+// postNotice passes the board's cap, because a full board may be the cause. It fails only if the cluster has used up its reserve of memory.
+func postNotice(x *state.Txn, t *boardpb.Trigger) bool {
+	value := appendFields([]byte{'{'}, [][2]string{{"key", t.On}, {"board", x.BoardName()}, {"trigger", t.Name}, {"event", t.Event.Word()},
+		{"cause", t.Stall.Cause}, {"reason", t.Stall.Reason}})
+	e := &boardpb.Entry{Key: (&poster{x: x}).nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, t.Stall.Cause), Depth: 1, Chain: t.Name,
+		Value: fmt.Appendf(value, `"stalled_for_ms":%d,"depth":1}`, t.StalledForMs)}
+	if board.SpaceOfItems(x.Schema(), t) == nil || !x.FitsBudgetReserve(state.EntryBytes(e)+state.LeaseBytes) {
+		return false
+	}
+	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, "") })
+	x.TakeNewEvents()
+	t.Posted++
+	return true
+}

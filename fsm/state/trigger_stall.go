@@ -1,0 +1,107 @@
+package state
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/stall"
+)
+
+const onStalled = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
+
+// stallWatch is what a board derives for a trigger on stalls.
+type stallWatch struct {
+	trigger *Record[*boardpb.Trigger]
+	on      Pattern
+	items   stall.Items
+}
+
+// watchStalls counts the items of a pattern, unless an earlier watch has them or a recount is about to.
+func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recounting bool) *stallWatch {
+	w := &stallWatch{trigger: trigger, on: on}
+	switch i := slices.IndexFunc(b.triggers.stalls, func(old *stallWatch) bool { return old.on.text == on.text }); {
+	case recounting:
+	case i >= 0:
+		w.items = b.triggers.stalls[i].items
+	default:
+		b.eachMatching(on, func(l *boardpb.Lease) { w.items.Add(l, +1) })
+	}
+	return w
+}
+
+// commitStall moves the clock of a trigger. It runs after the tables are committed, because it needs their counts.
+func (x *Txn) commitStall(at uint64, w *stallWatch) {
+	var news stall.News
+	for _, ev := range x.events {
+		if ev.Surface != boardpb.Surface_SURFACE_LEASE || !w.on.Match(ev.Key) {
+			continue
+		}
+		switch ev.Kind {
+		case boardpb.Kind_KIND_COMPLETE:
+			news.Completed = true
+		case boardpb.Kind_KIND_PARK:
+			news.Parked = true
+		case boardpb.Kind_KIND_RELEASE:
+			news.Ended = true
+		case boardpb.Kind_KIND_FAIL, boardpb.Kind_KIND_LEASE_EXPIRED:
+			news.Ended = true
+			if l := x.Lease(ev.Key); l.GetPosted() && l.Attempts-l.EarlierAttempts-uint32(l.Generation-ev.Generation) == 1 { // it may be granted again already
+				news.FirstFailures++
+			}
+		}
+	}
+	t := w.trigger.newest()
+	next := stall.Next(t, &w.items, news, x.T(), x.Wall())
+	if x.head.closedRev > 0 {
+		next = nil
+	}
+	if next != t.Stall {
+		t = withStall(t, next)
+		sum := x.s.enc.trigger(x.b.name, t)
+		x.account(triggerTable.on(x.b).put(at, t.Name, t, sum), sum)
+		x.b.unpublished |= 1 << triggerTable.position
+	}
+}
+
+func withStall(t *boardpb.Trigger, s *boardpb.Stall) *boardpb.Trigger {
+	t = proto.CloneOf(t)
+	t.Stall = s
+	return t
+}
+
+// followStalls moves the board's deadline for stalls, which keeps the leader ticking when no command arrives.
+func (s *State) followStalls(b *board) {
+	var next int64
+	for _, w := range b.triggers.stalls {
+		if t := w.trigger.newest().Stall.GetCheckTMs(); t > 0 && (next == 0 || t < next) {
+			next = t
+		}
+	}
+	if next != b.stallCheck {
+		s.deadlines.Delete(Deadline{b.stallCheck, b.name, deadlineStall, ""})
+		if b.stallCheck = next; next > 0 {
+			s.deadlines.Set(Deadline{next, b.name, deadlineStall, ""})
+		}
+	}
+}
+
+// Stalled calls each for the triggers whose clocks have run out, by name. What this Txn staged does not show.
+func (x *Txn) Stalled(each func(name string, on Pattern, items stall.Items) bool) {
+	for _, w := range x.b.triggers.stalls {
+		if t := w.trigger.newest(); t.Stall != nil && x.Passed(t.Stall.CheckTMs) && !each(t.Name, w.on, w.items) {
+			return
+		}
+	}
+}
+
+// HasItemsOf tells whether the pattern matches any key that a trigger with this valid prefix posts.
+func (p Pattern) HasItemsOf(prefix string) bool { return postsInto(prefix, p) }
+
+func hasSoundStall(t *boardpb.Trigger) bool {
+	if t.Event != onStalled {
+		return t.StalledForMs == 0 && t.Stall == nil
+	}
+	return t.StalledForMs >= stall.GrainMs && t.StalledForMs <= MaxDelayMs && !t.CatchingUp && len(t.Stall.GetCause())+len(t.Stall.GetReason()) <= stall.MaxTextBytes
+}

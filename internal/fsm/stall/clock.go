@@ -1,0 +1,82 @@
+package stall
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// GrainMs is the precision of the clock. However many items complete, it is stored once in that time.
+	GrainMs = 1000
+	// MaxTextBytes is more than the cause and the reason of any stall take.
+	MaxTextBytes = 2048
+
+	// A healthy run ends by parking its bad items, but nearly all of those first failed before its last completion.
+	toleratedFailures = 5
+)
+
+// Items counts the items of a pattern.
+type Items struct {
+	Ready, Held       int
+	Delayed           int // by a worker; an item that was posted for later is not due
+	Failed, Postponed int // those of the above whose last attempt ended in that way
+	Parked            int
+	Blocking          int // parked ones that other items need
+}
+
+// Add counts an item, or with sign -1 takes it away.
+func (c *Items) Add(l *boardpb.Lease, sign int) {
+	switch status := l.Status(); {
+	case !l.Posted:
+		return
+	case status == boardpb.ItemStatus_ITEM_STATUS_READY:
+		c.Ready += sign
+	case status == boardpb.ItemStatus_ITEM_STATUS_HELD:
+		c.Held += sign
+	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED && (l.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED):
+		c.Delayed += sign
+	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
+		c.Parked, c.Blocking = c.Parked+sign, c.Blocking+sign*int(min(l.Dependents, 1))
+		return
+	default:
+		return
+	}
+	if len(l.Previous) > 0 && l.Previous[0].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED {
+		c.Postponed += sign
+	} else if len(l.Previous) > 0 {
+		c.Failed += sign
+	}
+}
+
+// Due is how many items run, or could run without a person's help.
+func (c *Items) Due() int { return c.Ready + c.Held + c.Delayed }
+
+// News is what one commit did to the items of a pattern.
+type News struct {
+	Completed, Ended, Parked bool
+	FirstFailures            uint32
+}
+
+// Next returns the clock of a trigger after a commit. That is t.Stall itself if nothing needs storing.
+func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boardpb.Stall {
+	s, now := t.Stall, (nowMs+GrainMs-1)/GrainMs*GrainMs
+	switch {
+	case items.Due()+items.Blocking == 0 && (s == nil || news.Completed || items.Parked == 0):
+		return nil
+	case news.Completed && (s.GetCheckTMs() != now+t.StalledForMs || s.Tolerated != toleratedFailures || s.Cause != ""):
+		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs, Tolerated: toleratedFailures}
+	case s == nil:
+		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs}
+	}
+	tolerated := s.Tolerated - min(s.Tolerated, news.FirstFailures)
+	parked := s.Parked || news.Parked && tolerated == 0
+	if items.Due()+items.Blocking == 0 && !parked {
+		return nil
+	}
+	if news.Ended && s.EndedTMs != now || tolerated != s.Tolerated || parked != s.Parked {
+		s = proto.CloneOf(s)
+		s.EndedTMs, s.Tolerated, s.Parked = now, tolerated, parked
+	}
+	return s
+}
