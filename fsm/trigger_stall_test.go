@@ -123,10 +123,17 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 			r.hire()
 			r.must(`op enqueue {items {key: "claims/job-1" value: "1" assignee: "ann"}}`)
 		}},
-		"failing":          {cause: "outage", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("fail", "") }},
-		"a retry delay":    {cause: "outage", items: 1, first: func(r stallRig) { r.attempt("fail", "retry_after_ms: 3600000") }},
-		"polling":          {cause: "postponed", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("release", "retry_after_ms: 30000") }},
-		"postponed once":   {cause: "postponed", items: 1, first: func(r stallRig) { r.attempt("release", "retry_after_ms: 3600000") }},
+		"failing":        {cause: "outage", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("fail", "") }},
+		"a retry delay":  {cause: "outage", items: 1, first: func(r stallRig) { r.attempt("fail", "retry_after_ms: 3600000") }},
+		"polling":        {cause: "postponed", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("release", "retry_after_ms: 30000") }},
+		"postponed once": {cause: "postponed", items: 1, first: func(r stallRig) { r.attempt("release", "retry_after_ms: 3600000") }},
+		"resting":        {cause: "postponed", items: 2, first: func(r stallRig) { r.hire(); r.attempt("release", "pause_worker_ms: 3600000") }},
+		"backing off": {cause: "outage", items: 9, first: func(r stallRig) {
+			r.hire()
+			for range 5 {
+				r.attempt("fail", "")
+			}
+		}},
 		"hanging":          {cause: "running", items: 2, first: func(r stallRig) { r.attempt("fail", ""); r.take() }},
 		"starved":          {cause: "busy", items: 1, first: stallRig.hire},
 		"paused":           {cause: "paused", items: 2, first: rule("paused: true")},

@@ -53,12 +53,7 @@ func NoticeStalls(x *state.Txn) {
 // causeOfStall also returns the pattern of the rule that is the cause, if one is.
 func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause, rule string) {
 	crew := attempts.Crew{Board: x}
-	serving, failing, resting := 0, 0, 0
-	x.Workers(func(w *boardpb.Loop) {
-		if attempts.WorksOn(w, on) {
-			serving++
-		}
-	})
+	serving, failing, resting := crew.Condition(on)
 	next, hold := nextItem(x, on)
 	// Attempts that ended early in a stall do not explain the rest of it.
 	tried := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2) || items.Delayed > 0 && items.Held+items.Ready == 0
