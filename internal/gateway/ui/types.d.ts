@@ -74,11 +74,15 @@ type ProcessRow = {
   failures: number;
   backing_off: boolean;
   probe_in_ms?: number;
+  failing_slots?: number[];
+  rests_ms?: number;
+  rides_out_ms?: number;
+  draining?: boolean;
   last_error_key?: string;
   last_error?: string;
 };
 type Sums = Record<string, number | { rawJSON: string }>;
-type Run = { counts: Queue; sums: Sums };
+type Run = { counts: Queue; sums: Sums; began_at?: string; ended_at?: string };
 type AttemptRow = {
   generation: number;
   attempt?: number;

@@ -1,7 +1,7 @@
 // How an item's state is shown.
 import { itemActions } from "./actions/buttons.js";
 import { lastWords, silence } from "./attempts.js";
-import { duration, exactDuration, plural, visible } from "./format.js";
+import { duration, exactDuration, moment, period, plural, visible } from "./format.js";
 import { landingNote, waitsToLand } from "./landing.js";
 import { lastLine, previewOf } from "./previews.js";
 import { href } from "./route.js";
@@ -83,9 +83,11 @@ function state(match) {
 
 /** @param {Match} match */
 function details(match) {
-  const { status, retried, ended_at, for: assignee } = match.claim ?? {};
+  const { status, retried, acquired_at, ended_at, for: assignee } = match.claim ?? {};
   const notes = [
-    status === "done" && html`Completed by ${holderLink(match)} ${age(ended_at)}`,
+    status === "done" && html`Completed by ${holderLink(match)} · ${period(acquired_at, ended_at, true)}`,
+    status === "parked" && acquired_at && `Last ran ${period(acquired_at, ended_at, true)}`,
+    status === "cancelled" && moment(ended_at),
     status !== "done" && assignee && html`Assigned to <bdi>${assignee}</bdi>`,
     retried && html`Retried by ${retried.by}${retried.note && html`: <bdi>${visible(retried.note)}</bdi>`}`,
   ];

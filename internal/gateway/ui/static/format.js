@@ -19,6 +19,21 @@ export function duration(ms) {
   return m ? `${m}m ${s % 60}s` : `${s}s`;
 }
 
+/** The time of day in the browser's zone. @param {number | string} time */
+export const clock = (time, seconds = false) => new Date(time).toTimeString().slice(0, seconds ? 8 : 5);
+
+/** @param {number | string} time */
+const dayOf = (time) => new Date(time).toLocaleDateString("en", { month: "short", day: "numeric" });
+
+/** @param {number | string} [time] */
+export const moment = (time, seconds = true) => time && `${dayOf(time)}, ${clock(time, seconds)}`;
+
+/** Such as "Mar 3, 22:10 to 23:40". @param {number | string} [from] @param {number | string} [to] */
+export function period(from, to, seconds = false) {
+  if (!from || !to) return from ? `since ${moment(from, seconds)}` : to && `until ${moment(to, seconds)}`;
+  return `${moment(from, seconds)} to ${dayOf(from) === dayOf(to) ? clock(to, seconds) : moment(to, seconds)}`;
+}
+
 /** The units in which a person types a time, largest first. */
 export const UNITS_MS = { d: 86400000, h: 3600000, m: 60000, s: 1000, ms: 1 };
 

@@ -1,12 +1,12 @@
 // The attempts at an item, and the log of one of them. Output makes no events, so the page polls for what is new.
 import { lastWords, place, sumsList } from "./attempts.js";
-import { bytes, duration, visible } from "./format.js";
+import { bytes, duration, period, visible } from "./format.js";
 import { knowsAttempts, useLive, useSession } from "./live.js";
 import { unfolded } from "./previews.js";
 import { hrefWith } from "./route.js";
 import { useLayoutEffect, useRef } from "./third_party/hooks.js";
 import { h } from "./third_party/preact.js";
-import { age, badge, card, empty, html, refLink, refLinks, show, valueBlock } from "./widgets.js";
+import { badge, card, empty, html, refLink, refLinks, show, valueBlock } from "./widgets.js";
 
 // Both are above what one answer can hold, so the page shows at least all that the board has.
 const KEPT_CHARACTERS = 128 * 1024;
@@ -16,6 +16,12 @@ const KEPT_PIECES = 1000;
 
 /** @param {Logs} logs */
 const shownAttempt = ({ attempts, generation }) => attempts.find((a) => a.generation === generation);
+
+/** A postponed or refunded attempt leaves its number to the next, and a retry counts from 1 again. @param {AttemptRow} a @param {Logs} logs */
+function nameOf(a, { attempts }) {
+  const shared = attempts.some((other) => other !== a && other.attempt === a.attempt);
+  return a.attempt ? `Attempt ${a.attempt}${shared ? ` (generation ${a.generation})` : ""}` : `Generation ${a.generation}`;
+}
 
 /** @param {Followed} previous @param {Logs} news @returns {Followed} */
 function extended(previous, news) {
@@ -75,7 +81,7 @@ function logCard(log, { board, params }) {
   const notes = attempt ? gaps(log, attempt, board) : ["The item no longer lists this attempt."];
   const nothing = !notes.length && empty(log.more ? "No output has arrived yet." : "This attempt sent no output.");
   return card(
-    attempt?.attempt ? `Log of attempt ${attempt.attempt}` : "Log",
+    attempt ? `Log of ${nameOf(attempt, log).toLowerCase()}` : "Log",
     [log.pieces.length ? h(Output, { key: log.generation, log }) : nothing, notes.map(empty)],
     html`${attempt?.printed_bytes && html`<small>${bytes(attempt.printed_bytes)} printed</small>`}
       ${params.generation && html`<a href=${hrefWith({ generation: "" })}>Follow the newest attempt</a>`}`,
@@ -85,12 +91,11 @@ function logCard(log, { board, params }) {
 /** @param {AttemptRow} a @param {Followed} log @param {Claim} claim */
 function attemptEntry(a, log, claim) {
   const earlier = claim.previous?.find(({ generation }) => generation === a.generation);
-  const title = a.attempt ? `Attempt ${a.attempt}` : `Generation ${a.generation}`;
   return html`<article key=${a.generation}>
     <header>
-      <a href=${hrefWith({ generation: a.generation })} aria-current=${a.generation === log.generation}><b>${title}</b></a>
+      <a href=${hrefWith({ generation: a.generation })} aria-current=${a.generation === log.generation}><b>${nameOf(a, log)}</b></a>
       ${badge(a.stopped ? "requeued" : (a.ended_by ?? "held"))}${a.began_wall_ms && html`<small>ran ${duration(a.ran_ms)}</small>`}
-      ${earlier?.ended_at && html`<small>ended ${age(earlier.ended_at)}</small>`}
+      <small>${period(a.began_wall_ms, earlier?.ended_at, true)}</small>
     </header>
     <p>${a.worker}${a.process && html` on ${place(a.process)}`}</p>
     ${lastWords({ ...a, last_line: undefined })}${sumsList(a.counts)}

@@ -1,64 +1,100 @@
-// Queue depth and throughput. The node works them out from the board's events, so they are there when the page opens.
-import { duration, number } from "./format.js";
+// Queue depth and throughput for up to a day. The board keeps that history, so it is there when the page opens.
+import { clock, duration, number, pace, period, plural, UNITS_MS } from "./format.js";
 import { useLive, useSession } from "./live.js";
 import { ifNoQueue } from "./queues.js";
+import { hrefWith } from "./route.js";
 import { html, show, tile } from "./widgets.js";
 
 const RATE_WINDOW_MS = 10000;
+const TICK_MINUTES = [0.25, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 180, 360];
+const OUTAGE = { failures: 5, ms: 120000, shown: 3 };
 
-/**
- * @param {string} label @param {string} unit @param {string} tone @param {Step[]} steps
- * @param {number[]} values @param {number[]} [failures] A second line on the same scale.
- */
-function plot(label, unit, tone, steps, values, failures = []) {
-  const times = steps.map((step) => Date.parse(step.time));
-  const span = (times.at(-1) ?? 0) - (times[0] ?? 0);
-  const peak = Math.max(0, ...values);
-  const top = Math.max(peak, ...failures) || 1;
-  /** @param {number[]} series */
-  const line = (series) => series.map((value, i) => `${(300 * (times[i] - times[0])) / span},${59 - (55 * value) / top}`).join(" ");
-  const failing = failures.some(Boolean);
-  return tile(
-    label,
-    html`${number(values.at(-1) ?? 0)} <small>${unit}</small>`,
-    html`
-    <svg class="plot ${tone}" viewBox="0 0 300 60" preserveAspectRatio="none" aria-hidden="true">
-      ${span > 0 && html`<polygon points="0,60 ${line(values)} 300,60" /><polyline points=${line(values)} />`}
-      ${span > 0 && failing && html`<polyline class="bad" points=${line(failures)} />`}
-    </svg>
-    <small>Last ${duration(span)} · peak ${number(peak)}${failing && " · red: failed"}</small>`,
-  );
+/** @typedef {Step & {from: number, to: number}} Span */
+
+/** @param {number} window_ms @param {number} points @param {number} everyMs */
+function useActivity(window_ms, points, everyMs) {
+  const { scope } = useSession();
+  /** @param {{points: Step[]}} answer */
+  const spans = (answer) =>
+    answer.points.map((step) => ({ ...step, from: Date.parse(step.time) - step.span_ms, to: Date.parse(step.time) }));
+  return useLive((get) => get("activity", { pattern: scope, window_ms, points }).then(spans, ifNoQueue([])), [scope], { everyMs });
 }
 
-/** A step can be very short, so each rate also covers the steps before it. @param {Step[]} steps @param {"done" | "failed"} what */
-const rates = (steps, what) =>
+/** Ends the day with the finer steps, and leaves out the time before the first work. @param {Span[]} day @param {Span[]} recent */
+function joined(day, recent) {
+  const seam = recent.findIndex((fine) => day.some((step) => step.to === fine.from));
+  const apart = day[0]?.from < recent[0]?.from ? day : recent;
+  const steps = seam < 0 ? apart : [...day.filter((step) => step.to <= recent[seam].from), ...recent.slice(seam)];
+  return steps.slice(Math.max(0, steps.findIndex((step) => step.waiting || step.held || step.posted || step.done) - 1));
+}
+
+/** The times in which attempts kept failing and none succeeded. @param {Span[]} steps */
+function outagesOf(steps) {
+  const all = [];
+  let open;
+  for (const { from, to, done, failed, waiting, held } of steps) {
+    if (failed && !done) {
+      open ??= all[all.push({ from, to, failed: 0 }) - 1];
+      Object.assign(open, { to, failed: open.failed + failed });
+    }
+    if (done || !(waiting + held)) open = undefined;
+  }
+  return all.filter(({ from, to, failed }) => failed >= OUTAGE.failures && to - from > OUTAGE.ms);
+}
+
+/** @param {string} tone @param {Span[]} steps @param {number[]} values @param {number[]} failures A second line on the same scale. */
+function plot(tone, steps, values, failures = []) {
+  if (steps.length < 2) return html`<div class="plot" />`;
+  const [from, to] = [steps[0].to, steps[steps.length - 1].to];
+  const top = Math.max(...values, ...failures) || 1;
+  const x = (/** @type {number} */ ms) => (100 * (ms - from)) / (to - from);
+  const line = (/** @type {number[]} */ series) => series.map((value, i) => `${x(steps[i].to)},${59 - (55 * value) / top}`).join(" ");
+  const every = UNITS_MS.m * (TICK_MINUTES.find((minutes) => 5 * minutes * UNITS_MS.m >= to - from) ?? 360);
+  const last = to - ((to - new Date(to).getTimezoneOffset() * UNITS_MS.m) % every);
+  const ticks = [0, 1, 2, 3, 4].map((n) => last - n * every).filter((ms) => x(ms) > 4 && x(ms) < 96);
+  return html`<svg class="plot ${tone}" viewBox="0 0 100 60" preserveAspectRatio="none" aria-hidden="true">
+      ${ticks.map((ms) => html`<path d="M${x(ms)} 0v60" />`)}
+      ${outagesOf(steps).map((o) => html`<rect class="bad" x=${x(o.from)} width=${x(o.to) - x(o.from)} height="60" />`)}
+      <polygon points="0,60 ${line(values)} 100,60" />
+      ${failures.some(Boolean) && html`<polyline class="bad" points=${line(failures)} />`}<polyline points=${line(values)} />
+    </svg>
+    <div class="axis" aria-hidden="true">${ticks.map((ms) => html`<small style=${{ left: `${x(ms)}%` }}>${clock(ms, every < UNITS_MS.m)}</small>`)}</div>`;
+}
+
+/** A step can be very short, so each rate also covers the steps before it. @param {Step[]} steps @param {"done" | "failed"} what @param {number} overMs */
+const rates = (steps, what, overMs) =>
   steps.map((_, last) => {
     let [count, ms] = [0, 0];
-    for (let i = last; i >= 0 && ms < RATE_WINDOW_MS; i--) [count, ms] = [count + (steps[i][what] ?? 0), ms + steps[i].span_ms];
+    for (let i = last; i >= 0 && ms < overMs; i--) [count, ms] = [count + (steps[i][what] ?? 0), ms + steps[i].span_ms];
     return ms ? (1000 * count) / ms : 0;
   });
 
-/** Leaves out the time before the first work, which would squeeze a young board's plot against the edge. @param {Step[]} steps */
-function sinceFirstWork(steps) {
-  const first = steps.findIndex((step) => step.waiting || step.held || step.posted || step.done);
-  return steps.slice(Math.max(0, first - 1));
-}
-
 export function Plots() {
-  const { scope } = useSession();
-  /** @type {Loaded<{points: Step[]}>} */
-  const activity = useLive((get) => get("activity", { pattern: scope }).catch(ifNoQueue({ points: [] })), [scope], { everyMs: 2000 });
-  return show(activity, ({ points }) => {
-    const steps = sinceFirstWork(points);
+  const { zoom } = useSession().params;
+  const [day, recent] = [useActivity(UNITS_MS.d, 720, 15000), useActivity(10 * UNITS_MS.m, 120, 2000)];
+  return show({ data: day.data && recent.data, error: recent.error ?? day.error }, (fine) => {
+    const steps = joined((!zoom && day.data) || [], fine);
+    const span = (steps.at(-1)?.to ?? 0) - (steps[0]?.to ?? 0);
+    const waiting = steps.map((step) => step.waiting);
+    const total = steps.reduce((sum, step) => sum + step.done, 0);
+    const overMs = Math.max(RATE_WINDOW_MS, Math.min(span / 30, 2 * UNITS_MS.m), span / 250);
+    const [done, failed] = [rates(steps, "done", overMs), rates(steps, "failed", overMs)];
+    const [rate, unit] = pace(done.at(-1) ?? 0).split(" / ");
+    const toggle = html` · <a href=${hrefWith({ zoom: zoom ? "" : "10m" })}>${zoom ? "Show the day" : "Show 10 minutes"}</a>`;
+    const outages = outagesOf(steps).slice(-OUTAGE.shown);
     return [
-      plot(
-        "Queue depth",
-        "waiting",
-        "busy",
-        steps,
-        steps.map((step) => step.waiting ?? 0),
+      tile("Queue depth", html`${number(fine.at(-1)?.waiting ?? 0)} <small>waiting</small>`, [
+        plot("busy", steps, waiting),
+        html`<small>Last ${duration(span)} · peak ${number(Math.max(0, ...waiting))}${(zoom || span > 10 * UNITS_MS.m) && toggle}</small>`,
+      ]),
+      tile("Throughput", html`${rate} <small>done / ${unit}</small>`, [
+        plot("good", steps, done, failed),
+        html`<small>${number(total)} done · peak ${pace(Math.max(0, ...done))}${failed.some(Boolean) && " · red: failed"}</small>`,
+      ]),
+      outages.map(
+        (o) => html`<p class="card outage"><span class="badge bad">outage</span> <b>${period(o.from, o.to)}</b>
+          <span>${plural(o.failed, "attempt")} failed in ${duration(o.to - o.from)}, and none succeeded.</span></p>`,
       ),
-      plot("Throughput", "done / s", "good", steps, rates(steps, "done"), rates(steps, "failed")),
     ];
   });
 }

@@ -67,3 +67,6 @@ export async function searchWithPreviews(get, query, previous, keys) {
   });
   return { ...found, matches };
 }
+
+/** What the reasons of one outage share: the last line without ids and numbers, but with an HTTP status. @param {string} [reason] */
+export const gist = (reason) => lastLine(reason).replace(/\b(?![45]\d\d\b(?! ?ms))(?:req_|[\w.-]*\d)[\w.-]*/g, "");

@@ -1,7 +1,26 @@
 import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
+import { period, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
+import { gist } from "../previews.js";
 import { hrefWith } from "../route.js";
 import { age, badge, card, empty, filters, html, itemsLink, pager, refLink, show, table, tabs } from "../widgets.js";
+
+const FOLDED_FROM = 5;
+
+/** Makes one row of a series of failures with one reason, and of the claims between them. @param {BoardEvent[]} events @param {number} least @returns {(BoardEvent & {series?: BoardEvent[]})[]} */
+function folded(events, least) {
+  const rows = [];
+  for (let i = 0; i < events.length; i++) {
+    const [first, series] = [events[i], /** @type {BoardEvent[]} */ ([])];
+    for (const e of first.error ? events.slice(i) : []) {
+      if (e.kind !== "claim" && e.kind !== "reclaim" && (!e.error || gist(e.error) !== gist(first.error))) break;
+      if (e.kind === "fail") series.push(e);
+    }
+    rows.push(series.length < least ? first : { ...series[0], generation: 0, series });
+    if (series.length >= least) i = events.indexOf(series[series.length - 1]);
+  }
+  return rows;
+}
 
 export function Events() {
   const { params, scope, counts } = useSession();
@@ -20,13 +39,27 @@ export function Events() {
         before ? `Before revision ${before}` : "Newest first",
         [
           table(
-            events,
+            folded(events, params.each ? Infinity : FOLDED_FROM),
             (e) => `${e.rev}.${e.sub}`,
             [
               ["Event", (e) => badge(e.kind), "status"],
-              ["Key", (e) => (["queue_set", ...KINDS.triggers].includes(e.kind) ? itemsLink(e.key ?? "") : refLink(e.key)), "name"],
-              ["By", (e) => e.author],
-              ["Details", (e) => html`<span class="clamp">${eventDetails(e)}</span>`, "text"],
+              [
+                "Key",
+                (e) =>
+                  e.series
+                    ? html`<a href=${hrefWith({ each: 1, before: e.rev + 1 })}>${plural(e.series.length, "failed attempt")}</a>`
+                    : ["queue_set", ...KINDS.triggers].includes(e.kind)
+                      ? itemsLink(e.key ?? "")
+                      : refLink(e.key),
+                "name",
+              ],
+              ["By", (e) => (e.series ? plural(new Set(e.series.map((one) => one.author)).size, "worker") : e.author)],
+              [
+                "Details",
+                (e) =>
+                  html`<span class="clamp">${eventDetails(e)}</span>${e.series && html`<small>${period(e.series.at(-1)?.time, e.time, true)}</small>`}`,
+                "text",
+              ],
               ["When", (e) => age(e.time), "number"],
               ["Revision", (e) => e.rev, "number"],
             ],

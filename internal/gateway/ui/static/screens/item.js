@@ -5,7 +5,7 @@ import { place, silence } from "../attempts.js";
 import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claims.js";
 import { Dependencies } from "../dependencies.js";
 import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
-import { duration, exactDuration, number, shortRef, visible } from "../format.js";
+import { duration, exactDuration, moment, number, shortRef, visible } from "../format.js";
 import { changesCard, waitsToLand } from "../landing.js";
 import { useChanges, useLive, useSession } from "../live.js";
 import { useAttempts } from "../log.js";
@@ -82,6 +82,8 @@ function summary(match) {
         "Assigned to": claim?.for,
         Holder: holderLink(match),
         Host: place(claim?.running?.process),
+        [(claim?.previous?.length ?? 0) > (claim?.status === "held" ? 0 : 1) ? "Last began" : "Began"]: moment(claim?.acquired_at),
+        Ended: ["done", "parked", "cancelled"].includes(claim?.status ?? "") && moment(claim?.ended_at),
         "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
         Job: !waitsToLand(claim) && silence(claim?.running),
         Progress: visible(claim?.running?.progress),

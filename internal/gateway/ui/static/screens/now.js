@@ -1,14 +1,14 @@
-import { bulkRequeue, itemActions } from "../actions/buttons.js";
+import { bulkRequeue, groupRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
 import { isQuiet, place } from "../attempts.js";
 import { stallTable } from "../board/triggers.js";
 import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
-import { bytes, exactDuration, number, plural } from "../format.js";
+import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
 import { waitsToLand } from "../landing.js";
 import { allPages, knowsAttempts, useChanges, useLive, useSession } from "../live.js";
 import { Plots } from "../plots.js";
-import { processesOf, processTable } from "../processes.js";
+import { byReason, processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
 import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
 import { href } from "../route.js";
@@ -39,23 +39,39 @@ async function loadItems(get, session) {
     find("held", HELD_SHOWN),
     knowsAttempts(session) ? find("held_up", NEEDS_SHOWN) : none,
   ]);
-  return { stalled, parked, held, heldUp };
+  /** @type {{groups: FailureGroup[]}} */
+  const { groups } = parked.total > NEEDS_SHOWN ? await get("failures", { pattern: scope }) : { groups: [] };
+  return { stalled, parked: { ...parked, groups: groups.filter((group) => group.parked).slice(0, NEEDS_SHOWN) }, held, heldUp };
 }
+
+/** More parked items than fit get a row for each reason. @param {Matches & {groups?: FailureGroup[]}} found @param {string} [pattern] */
+const itemTable = ({ matches, groups = [] }, pattern) =>
+  table(groups, (g) => g.id, [
+    ["Status", () => badge("parked"), "status"],
+    [
+      "Items",
+      (g) =>
+        html`<a href=${href("items", { pattern, status: "parked", failure: g.id })}>${plural(g.parked, "item")}</a><small class="clamp">last on ${moment(g.time, false)}</small>`,
+      "item",
+    ],
+    ["Reason", (g) => html`<span class="clamp"><bdi>${visible(g.reason) || "No reason was given"}</bdi></span>`, "text"],
+    ["Action", (g) => groupRequeue({ status: "parked", pattern, failure: g.id }, visible(g.reason), number(g.parked)), "action"],
+  ]) ?? table(matches, (m) => m.key, ITEM_COLUMNS);
 
 /** The shortest window spares the node a walk through its events. @param {Get} get @param {string} [pattern] */
 async function loadBackingOff(get, pattern) {
   /** @type {{workers: WorkerRow[]}} */
   const { workers } = await get("workers", { pattern, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({ workers: [] }));
-  return processesOf(workers).filter((row) => row.backing_off);
+  return byReason(processesOf(workers).filter((row) => row.backing_off || row.failing_slots));
 }
 
 /** @param {string} status @param {Matches} found */
 const linkToAll = (status, found) =>
   found.total > found.matches.length &&
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
-    ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
+    ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[]>} backingOff @param {Loaded<{triggers: Trigger[]}>} listed @param {Session} session */
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[][]>} backingOff @param {Loaded<{triggers: Trigger[]}>} listed @param {Session} session */
 function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, listed, { cluster, counts, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
@@ -80,9 +96,9 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, list
     ${show(backingOff, (rows) => [
       processTable(rows.slice(0, NEEDS_SHOWN)),
       rows.length > NEEDS_SHOWN &&
-        html`<footer><a href=${href("workers")}>Show all ${number(rows.length)} workers that back off</a></footer>`,
+        html`<footer><a href=${href("workers")}>Show all ${number(rows.flat().length)} workers that back off</a></footer>`,
     ])}
-    ${Object.entries({ held_up: heldUp, stalled, parked }).map(([status, found]) => [table(found.matches, (m) => m.key, ITEM_COLUMNS), linkToAll(status, found)])}
+    ${Object.entries({ held_up: heldUp, stalled, parked }).map(([status, found]) => [itemTable(found, scope), linkToAll(status, found)])}
     ${table(quiet.slice(0, NEEDS_SHOWN), (m) => m.key, ITEM_COLUMNS)}
     ${quiet.length > NEEDS_SHOWN && empty(`Held, below, has ${plural(quiet.length - NEEDS_SHOWN, "more quiet job")}.`)}
     ${conflictTable(conflicts.slice(0, NEEDS_SHOWN))}

@@ -1,5 +1,6 @@
 // A run is the items whose keys share their first two segments, such as claims/monday/**.
 import { sumsList } from "../attempts.js";
+import { moment } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { counted, ifNoQueue, timeLeft } from "../queues.js";
 import { href } from "../route.js";
@@ -36,6 +37,8 @@ const runTable = (rows) =>
       ["Run", (run) => itemsLink(run.counts.pattern), "name"],
       ["Progress", ({ counts }) => counted({ pattern: counts.pattern, counts }), "text"],
       ["Counted by its jobs", (run) => sumsList(run.sums), "name"],
+      ["Began", (run) => moment(run.began_at, false) ?? "–", "number"],
+      ["Ended", (run) => moment(run.ended_at, false) ?? "–", "number"],
       ["Time left", (run) => (run.forecast ? timeLeft(run.forecast) : "nothing left"), "number"],
     ],
     "No run matches. A run is a group of items with nested keys, such as claims/monday/a and claims/monday/b.",

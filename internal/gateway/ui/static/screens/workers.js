@@ -1,7 +1,7 @@
 import { duration, number, pace, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { lastLine } from "../previews.js";
-import { processesOf, processTable } from "../processes.js";
+import { processesOf, processState, processTable } from "../processes.js";
 import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
 import { age, badge, card, empty, filters, html, refLink, show, table, tabs } from "../widgets.js";
@@ -22,7 +22,8 @@ const lastError = ({ last_error: error }) =>
 
 /** Between two items a worker holds nothing for a moment. @param {WorkerRow} worker @param {string} [now] */
 function stateOf({ held, waiting, last_seen = "", processes }, now = "") {
-  if (processes?.every((row) => row.backing_off)) return "backs off";
+  const [shared = "connected", other] = new Set(processes?.map(processState));
+  if (!other && shared !== "connected") return shared;
   if (!held && waiting) return "waiting";
   return held || Date.parse(now) - Date.parse(last_seen) < SILENT_AFTER_MS ? "working" : "silent";
 }
@@ -42,7 +43,7 @@ const columns = (pattern, now) => [
 function processCard(workers) {
   const all = processesOf(workers);
   const rest = all.length > PROCESSES_SHOWN && empty(`These are the first ${PROCESSES_SHOWN}. Narrow the pattern to see the others.`);
-  return all.length > 0 && card("Processes", [processTable(all.slice(0, PROCESSES_SHOWN)), rest]);
+  return all.length > 0 && card("Processes", [processTable(all.slice(0, PROCESSES_SHOWN).map((row) => [row])), rest]);
 }
 
 export function Workers() {
