@@ -111,6 +111,9 @@ export function attemptTests() {
     assert.doesNotMatch(await log.innerText(), /last words/);
     await see(page.locator("article", { hasText: /^Result/ }), /^42$/);
     await see(page.locator("article", { hasText: /^Input/ }), /"task"/);
+    await see(page, /^Log of attempt 1 \(generation \d\)$/);
+    await see(card(page, "Attempts"), "Attempt 1 (generation 1)");
+    await see(card(page, "Attempts"), /\d\d:\d\d:\d\d to /);
     await audit(page, "attempts");
     await card(page, "Attempts").getByRole("link").last().click();
     await see(log, "last words");
@@ -135,6 +138,23 @@ export function attemptTests() {
     writeFileSync("credit", "");
     await see(page, "12 of 12 done");
     await row.waitFor({ state: "detached" });
+  });
+
+  test("attempts: an outage is one row for its parked items, its events and its workers", async (t) => {
+    const board = await newBoard("outage");
+    await board.post(numbered("night/job", 8));
+    for (let i = 0; i < 8; i++) await board.finish(`night/job-${i}`, "scout", "fail", { reason: `HTTP 503 (req_8fKq2L${i})`, park: true });
+    const page = await open(t, "outage/events");
+    await follow(page, "8 failed attempts");
+    await see(page, "req_8fKq2L3");
+    await go(page, "outage/now");
+    await see(card(page, "Needs you").getByRole("row", { name: "HTTP 503" }), "8 items");
+    for (const label of ["Began", "Ended"]) await see(page.locator(`td[data-label=${label}]`), /\d\d:\d\d/);
+    await board.post(numbered("day/job", 40));
+    for (const name of ["east", "west"]) t.after(await work("outage", name, 'echo "HTTP 502 (req_a$$)" >&2; exit 1', "--require-finish"));
+    await see(page.getByRole("row", { name: "backs off" }), "2 workers");
+    assert.equal(await page.getByRole("row", { name: "backs off" }).count(), 1);
+    await audit(page, "outage");
   });
 
   test("attempts: a retry names the dependents with the old result, and a person writes to an item", async (t) => {
