@@ -197,4 +197,8 @@ func TestARunKnowsItsTimesAfterRetention(t *testing.T) {
 		wantTimes(began, r.board().Wall())
 		r.must("purge claims/** done")
 	}
+	r.postAndFinish("claims/a/last")
+	if runs, _, _ := attemptreads.RunsOf(r.board(), "", "", 0); runs[0].Removed != 8 {
+		t.Errorf("got %+v, want 8 removed items", runs[0])
+	}
 }

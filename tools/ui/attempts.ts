@@ -157,6 +157,14 @@ export function attemptTests() {
     await audit(page, "outage");
   });
 
+  test("attempts: a dead slot is named", async (t) => {
+    const board = await newBoard("slots");
+    await board.post(numbered("job", 200));
+    t.after(await work("slots", "trainer", 'sleep 0.5; test "$RAFTBOARD_SLOT" = 0', "-j", "2"));
+    const page = await open(t, "slots/now");
+    await see(card(page, "Needs you").getByRole("row", { name: "slot fails" }), "slot 1");
+  });
+
   test("attempts: a retry names the dependents with the old result, and a person writes to an item", async (t) => {
     const board = await newBoard("redo");
     for (const [name, redo] of [

@@ -728,6 +728,7 @@ type RunRow struct {
 	Sums          []*pb.Count            `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`
 	BeganWallMs   int64                  `protobuf:"varint,3,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"` // of its first attempt; 0: there was none, or the board no longer knows
 	EndedWallMs   int64                  `protobuf:"varint,4,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"` // when its last item ended; 0: some still wait or run
+	Removed       uint64                 `protobuf:"varint,5,opt,name=removed,proto3" json:"removed,omitempty"`                              // retention and purges have removed at least so many items, which counts and sums leave out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -786,6 +787,13 @@ func (x *RunRow) GetBeganWallMs() int64 {
 func (x *RunRow) GetEndedWallMs() int64 {
 	if x != nil {
 		return x.EndedWallMs
+	}
+	return 0
+}
+
+func (x *RunRow) GetRemoved() uint64 {
+	if x != nil {
+		return x.Removed
 	}
 	return 0
 }
@@ -877,12 +885,13 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\n" +
 	"RunsAnswer\x12(\n" +
 	"\x04runs\x18\x01 \x03(\v2\x14.raftboard.v1.RunRowR\x04runs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xbc\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xd6\x01\n" +
 	"\x06RunRow\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12-\n" +
 	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\"\n" +
 	"\rbegan_wall_ms\x18\x03 \x01(\x03R\vbeganWallMs\x12\"\n" +
-	"\rended_wall_ms\x18\x04 \x01(\x03R\vendedWallMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\rended_wall_ms\x18\x04 \x01(\x03R\vendedWallMs\x12\x18\n" +
+	"\aremoved\x18\x05 \x01(\x04R\aremovedB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_attempts_proto_rawDescOnce sync.Once

@@ -35,9 +35,11 @@ func processRow(row *wirepb.ProcessRow) Object {
 	o := Obj("process", Process(row.Process), "failures", row.Failures, "backing_off", row.BackingOff)
 	o.AddSet("probe_in_ms", row.ProbeInMs)
 	o.AddSet("rides_out_ms", row.RidesOutMs)
-	if len(row.FailingSlots) > 0 {
-		o.Add("failing_slots", row.FailingSlots)
+	var slots []uint64
+	for _, slot := range row.FailingSlots {
+		slots = append(slots, uint64(slot))
 	}
+	o.AddSet("failing_slots", slots)
 	o.AddSet("rests_ms", row.RestsMs)
 	o.AddSet("draining", row.Draining)
 	o.AddSet("last_error_key", row.LastErrorKey)
@@ -114,6 +116,7 @@ func Runs(rev uint64, a *wirepb.RunsAnswer) Object {
 		row := Obj("counts", Counts(run.Counts), "sums", Sums(run.Sums))
 		row.AddSet("began_at", Time(run.BeganWallMs))
 		row.AddSet("ended_at", Time(run.EndedWallMs))
+		row.AddSet("removed", run.Removed)
 		return row
 	}))
 	o.AddSet("next", a.GetNext())

@@ -16,7 +16,8 @@ type Run struct {
 	Counts *boardpb.NamespaceCounts // its pattern matches exactly these items
 	Sums   []*boardpb.Count
 
-	BeganWallMs, EndedWallMs int64 // 0: not yet, or not known
+	BeganWallMs, EndedWallMs int64  // 0: not yet, or not known
+	Removed                  uint64 // at least
 }
 
 // RunsOf returns a page of runs in the order of their keys. It looks at each key that the page spans.
@@ -40,21 +41,21 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 		}
 		counts := b.CountStatuses(run.Prefix(), run.Match)
 		counts.Pattern = run.String()
-		began, ended := timesOf(b, run)
-		runs, after = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended}), name
+		removed, atMost, _ := b.Removed(run)
+		began, ended := timesOf(b, run, atMost == 0)
+		runs, after = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended, removed}), name
 	}
 	return runs, "", nil
 }
 
 // timesOf asks both the items and the history of the day, because retention removes items, and not every run has a series.
-func timesOf(b *state.Board, run state.Pattern) (began, ended int64) {
+func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended int64) {
 	b.DayHistory(run, func(series *boardpb.DaySeries, _ []byte, within bool) {
 		if within {
 			began, ended = series.BeganWallMs, series.EndedWallMs
 		}
 	})
-	_, removed, _ := b.Removed(run)
-	known, pending := began > 0 || removed == 0, false
+	known, pending := began > 0 || hasAllItems, false
 	b.ItemsUnder(run, nil, func(l *boardpb.Lease) bool {
 		if known && l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began) {
 			began = l.AcquiredWallMs

@@ -23,7 +23,7 @@ func attemptRoutes() group {
 		"LogPiece":   "stdout:bool text data? dropped?:int",
 		"Process":    "host pid:int slot?:int worker_id? pattern? backs_off_alone?:bool",
 		"ProcessRow": "process:Process failures:int backing_off:bool probe_in_ms?:int rides_out_ms?:int failing_slots?:[int] rests_ms?:int draining?:bool last_error_key? last_error?",
-		"Run":        "counts:Counts sums:{number} began_at?:time ended_at?:time",
+		"Run":        "counts:Counts sums:{number} began_at?:time ended_at?:time removed?:int",
 	}}
 }
 

@@ -82,7 +82,7 @@ type ProcessRow = {
   last_error?: string;
 };
 type Sums = Record<string, number | { rawJSON: string }>;
-type Run = { counts: Queue; sums: Sums; began_at?: string; ended_at?: string };
+type Run = { counts: Queue; sums: Sums; began_at?: string; ended_at?: string; removed?: number };
 type AttemptRow = {
   generation: number;
   attempt?: number;
@@ -114,7 +114,7 @@ type Logs = {
   more: boolean;
   logs_off: boolean;
 };
-type Step = { time: string; span_ms: number; posted: number; done: number; failed: number; waiting: number; held: number };
+type Step = { time: string; span_ms: number; posted: number; done: number; failed: number; parked: number; waiting: number; held: number };
 type Counts = {
   rev: number;
   incarnation: string;

@@ -14,7 +14,7 @@ func readRuns(b *state.Board, q *wirepb.RunsQuery, answer *wirepb.ReadResponse) 
 	}
 	out := &wirepb.RunsAnswer{Next: next}
 	for _, run := range runs {
-		out.Runs = append(out.Runs, &wirepb.RunRow{Counts: run.Counts, Sums: run.Sums, BeganWallMs: run.BeganWallMs, EndedWallMs: run.EndedWallMs})
+		out.Runs = append(out.Runs, &wirepb.RunRow{Counts: run.Counts, Sums: run.Sums, BeganWallMs: run.BeganWallMs, EndedWallMs: run.EndedWallMs, Removed: run.Removed})
 	}
 	answer.Answer = &wirepb.ReadResponse_Runs{Runs: out}
 	return nil

@@ -28,14 +28,14 @@ function joined(day, recent) {
   return steps.slice(Math.max(0, steps.findIndex((step) => step.waiting || step.held || step.posted || step.done) - 1));
 }
 
-/** The times in which attempts kept failing and none succeeded. @param {Span[]} steps */
+/** The times in which attempts kept failing and none succeeded. A block of bad items looks the same as an outage. @param {Span[]} steps */
 function outagesOf(steps) {
   const all = [];
   let open;
-  for (const { from, to, done, failed, waiting, held } of steps) {
+  for (const { from, to, done, failed, parked, waiting, held } of steps) {
     if (failed && !done) {
-      open ??= all[all.push({ from, to, failed: 0 }) - 1];
-      Object.assign(open, { to, failed: open.failed + failed });
+      open ??= all[all.push({ from, to, failed: 0, parked: 0 }) - 1];
+      Object.assign(open, { to, failed: open.failed + failed, parked: open.parked + parked });
     }
     if (done || !(waiting + held)) open = undefined;
   }
@@ -77,7 +77,7 @@ export function Plots() {
     const span = (steps.at(-1)?.to ?? 0) - (steps[0]?.to ?? 0);
     const waiting = steps.map((step) => step.waiting);
     const total = steps.reduce((sum, step) => sum + step.done, 0);
-    const overMs = Math.max(RATE_WINDOW_MS, Math.min(span / 30, 2 * UNITS_MS.m), span / 250);
+    const overMs = Math.max(RATE_WINDOW_MS, Math.min(span / 30, 2 * UNITS_MS.m), span / 150);
     const [done, failed] = [rates(steps, "done", overMs), rates(steps, "failed", overMs)];
     const [rate, unit] = pace(done.at(-1) ?? 0).split(" / ");
     const toggle = html` · <a href=${hrefWith({ zoom: zoom ? "" : "10m" })}>${zoom ? "Show the day" : "Show 10 minutes"}</a>`;
@@ -92,8 +92,8 @@ export function Plots() {
         html`<small>${number(total)} done · peak ${pace(Math.max(0, ...done))}${failed.some(Boolean) && " · red: failed"}</small>`,
       ]),
       outages.map(
-        (o) => html`<p class="card outage"><span class="badge bad">outage</span> <b>${period(o.from, o.to)}</b>
-          <span>${plural(o.failed, "attempt")} failed in ${duration(o.to - o.from)}, and none succeeded.</span></p>`,
+        (o) => html`<p class="card"><span class="badge bad">all failed</span> <b>${period(o.from, o.to)}</b>
+          <span>${plural(o.failed, "attempt")} failed in about ${duration(o.to - o.from).replace(/ \d+s$/, "")} without a success, which parked ${o.parked ? plural(o.parked, "item") : "nothing"}.</span></p>`,
       ),
     ];
   });

@@ -30,7 +30,8 @@ const question = ({ verb, past, body, fields, stillApplies }, pattern, session) 
     const title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
     const others = rules.filter((other) => other.pattern !== request.pattern && stillApplies?.(other));
     const warning = rules.find((own) => own.pattern === request.pattern)?.warning;
-    if (warning) return { title, verb, body: html`<p class="notice warn" role="alert">Now ${warning}.</p>`, brief: `${title} Now ${warning}.` };
+    if (warning)
+      return { title, verb, body: html`<p class="notice warn" role="alert">Now ${warning}.</p>`, brief: `${title} Now ${warning}.` };
     if (!others.length) return title;
     const rest = html`<p class="notice warn" role="alert">Other rules still apply to some or all of its items.</p>
       ${others.map((other) => html`<div><p class="key">${other.pattern}</p>${ruleBadges(other)}</div>`)}`;

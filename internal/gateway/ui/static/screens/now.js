@@ -51,7 +51,7 @@ const itemTable = ({ matches, groups = [] }, pattern) =>
     [
       "Items",
       (g) =>
-        html`<a href=${href("items", { pattern, status: "parked", failure: g.id })}>${plural(g.parked, "item")}</a><small class="clamp">last on ${moment(g.time, false)}</small>`,
+        html`<a href=${href("items", { pattern, status: "parked", failure: g.id })}>${plural(g.parked, "item")}</a><small class="clamp">last failure: ${moment(g.time, false)}</small>`,
       "item",
     ],
     ["Reason", (g) => html`<span class="clamp"><bdi>${visible(g.reason) || "No reason was given"}</bdi></span>`, "text"],

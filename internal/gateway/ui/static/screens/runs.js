@@ -1,6 +1,6 @@
 // A run is the items whose keys share their first two segments, such as claims/monday/**.
 import { sumsList } from "../attempts.js";
-import { moment } from "../format.js";
+import { moment, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { counted, ifNoQueue, timeLeft } from "../queues.js";
 import { href } from "../route.js";
@@ -28,6 +28,9 @@ async function loadRuns(get, query, choose = (runs) => runs) {
   return { rows, next, more: rows.length < runs.length };
 }
 
+/** @param {Run} run */
+const removedNote = ({ removed }) => removed && html`<small class="below">not counting ${plural(removed, "removed item")}</small>`;
+
 /** @param {(Run & {forecast?: Forecast})[]} rows */
 const runTable = (rows) =>
   html`<div class="roomy">${table(
@@ -35,8 +38,8 @@ const runTable = (rows) =>
     (run) => run.counts.pattern,
     [
       ["Run", (run) => itemsLink(run.counts.pattern), "name"],
-      ["Progress", ({ counts }) => counted({ pattern: counts.pattern, counts }), "text"],
-      ["Counted by its jobs", (run) => sumsList(run.sums), "name"],
+      ["Progress", (run) => [counted({ ...run, pattern: run.counts.pattern }), removedNote(run)], "text"],
+      ["Counted by its jobs", (run) => sumsList(run.sums), "name reach"],
       ["Began", (run) => moment(run.began_at, false) ?? "–", "number"],
       ["Ended", (run) => moment(run.ended_at, false) ?? "–", "number"],
       ["Time left", (run) => (run.forecast ? timeLeft(run.forecast) : "nothing left"), "number"],
