@@ -347,8 +347,14 @@ func (w *queueWalk) claimNext() {
 		w.t.Fatalf("%s has %v and %d stuck, want %v", pattern, c, progress.Stuck, counts)
 	}
 	w.checkProgress(pattern, principal)
-	generations := maps.Clone(w.generations)
+	generations, inTurn := maps.Clone(w.generations), w.mayTakeTheTurnOf(want, pattern, principal)
 	got := w.under(loop, "claim_next %s 9s", pattern)
+	if inTurn != nil {
+		if want = inTurn[got.Key]; want == nil {
+			w.t.Fatalf("claim_next %s: %v, want one of %v", pattern, got, inTurn)
+		}
+		w.seen["fair turn"]++
+	}
 	if want == nil {
 		if w.seen["nothing"]++; !proto.Equal(got.Counts, progress.Counts) {
 			w.t.Fatalf("claim_next %s: %v, want nothing and %v", pattern, got, progress.Counts)

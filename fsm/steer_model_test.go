@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 // modelRule is a queue rule as the walk has set it, with the times of the grants in its window.
 type modelRule struct {
 	paused, open  bool
+	fair          bool
 	running, rate int
 	perMs         int64
 	grants        []int64
@@ -238,6 +240,10 @@ func (w *queueWalk) setRule() {
 		rule.open = w.dice.IntN(4) == 0
 		op.Open = &rule.open
 	}
+	if w.board().AtLevel(state.Level5) {
+		rule.fair = w.counter%2 == 0
+		op.Fair = &rule.fair
+	}
 	loop := w.anyLoop()
 	w.onTaken = func() { w.rules[op.Pattern] = &rule }
 	w.sendUnder(loop, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})
@@ -252,6 +258,32 @@ func (w *queueWalk) running(pattern string) (n int) {
 		return true
 	})
 	return n
+}
+
+// mayTakeTheTurnOf lists the items that fair turns may put before the most urgent one: those of the groups with the
+// fewest running items. Which of these has waited longest is a matter for ruleWalk.
+func (w *queueWalk) mayTakeTheTurnOf(urgent *postedItem, claimed, principal string) (items map[string]*postedItem) {
+	for _, pattern := range slices.Sorted(maps.Keys(w.rules)) {
+		if urgent == nil || !w.rules[pattern].fair || !patternMatches(pattern, urgent.key) {
+			continue
+		}
+		fewest := math.MaxInt
+		for key, item := range w.items {
+			if w.status(item) != "ready" || !patternMatches(claimed, key) || !patternMatches(pattern, key) || w.passesOver(item, principal) {
+				continue
+			}
+			space, _, _ := strings.Cut(key, "/")
+			running := w.running(cmp.Or(map[string]string{"**": space + "/*", "*/*1": space + "/*1"}[pattern], key))
+			if running < fewest {
+				fewest, items = running, map[string]*postedItem{}
+			}
+			if running == fewest {
+				items[key] = item
+			}
+		}
+		break
+	}
+	return items
 }
 
 // heldBack says why the rules would not grant some keys together now, or "".

@@ -182,6 +182,9 @@ func (m *machine) commit(x *state.Txn, free []string) {
 	board.CountIdle(x)
 	x.Commit()
 	free = append(free, aftermath.Settle(m.state, name, commitServed)...)
+	if len(free) > 1 && m.state.BeginTxn(name, nil).TakeTurns(free) {
+		m.serveAll(name)
+	}
 	for len(free) > 0 {
 		x = m.state.BeginTxn(name, nil)
 		free = board.Serve(x, free)

@@ -38,7 +38,7 @@ func TestSteeringKeepsTheInvariantsOfTheQueueUnderRandomOperations(t *testing.T)
 		})
 	}
 	for _, what := range []string{"cancelled", "cancelled a holder", "cancelled a dependent", "retried", "edited", "cycle", "stuck", "awaiting",
-		"last step granted", "assigned", "paused", "running_limit", "rate_limit", "wait under a rule: ok", "time_limit", "postponed"} {
+		"last step granted", "assigned", "paused", "running_limit", "rate_limit", "wait under a rule: ok", "time_limit", "postponed", "fair turn"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}

@@ -21,7 +21,7 @@ func ServeChanged(x *state.Txn) (rest []string) {
 		return nil
 	}
 	keys := byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) }))
-	if len(keys) == 0 || DefersServing(x) {
+	if len(keys) == 0 || DefersServing(x) || x.TakeTurns(keys) {
 		return keys
 	}
 	return Serve(x, keys)

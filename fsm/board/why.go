@@ -136,6 +136,11 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}
+	for _, r := range b.RuleStates() {
+		if r.Fair && l.QueuePos > 0 && r.Matcher.Match(key) {
+			rows = append(rows, WhyRow{What: "fair", About: "the groups of " + r.Pattern + " take turns, so its priority counts within its own group"})
+		}
+	}
 	rows = append(rows, whyWaitedFor(b, l)...)
 	if lost := lostNeed(b, l); lost != "" {
 		rows = append(rows, WhyRow{What: "needs", About: lost + " was removed before it was done, so a retry is refused", Wording: hint.New(lostNeedHint, key)})

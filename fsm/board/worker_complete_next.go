@@ -40,18 +40,13 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 	if r != nil {
 		return r
 	}
-	var first *boardpb.Lease
+	first := ""
 	x.AsIfFull(wantedRules(x), func() { // the room that the completion has made goes to a waiting claim
-		first = x.LeaseBefore(x.FirstClaimable(p, spaces, claimant(x), 0))
-		x.StagedClaimable(claimant(x), func(l *boardpb.Lease) { // the completion may have unblocked it
-			if p.Match(l.Key) && (first == nil || state.CompareQueued(l, first) < 0) {
-				first = l
-			}
-		})
+		first = x.FirstClaimableWithStaged(p, spaces, claimant(x)) // the completion may have unblocked it
 	})
-	if first != nil && !unserved {
+	if first != "" && !unserved {
 		// A waiting claim of several keys may just have taken the head of the queue.
-		if l := x.Lease(first.Key); l.GetQueuePos() > 0 {
+		if l := x.Lease(first); l.GetQueuePos() > 0 {
 			return grantOrPassOver(x, o.Next, l.Key, p, nil)
 		}
 	}

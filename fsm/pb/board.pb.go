@@ -1393,7 +1393,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -7480,6 +7480,59 @@ func (x *KeyList) GetKeys() []string {
 	return nil
 }
 
+// GroupTurn says since when a group with ready items waits for its turn under a fair rule. Feature level 5.
+type GroupTurn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                              // the rule's pattern, a space and the group
+	SincePos      uint64                 `protobuf:"varint,2,opt,name=since_pos,json=sincePos,proto3" json:"since_pos,omitempty"` // a queue position
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupTurn) Reset() {
+	*x = GroupTurn{}
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupTurn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupTurn) ProtoMessage() {}
+
+func (x *GroupTurn) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupTurn.ProtoReflect.Descriptor instead.
+func (*GroupTurn) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *GroupTurn) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GroupTurn) GetSincePos() uint64 {
+	if x != nil {
+		return x.SincePos
+	}
+	return 0
+}
+
 // QueueSet changes the rule of a pattern. A field that is absent stays as it is, and a rule that says nothing is
 // removed. The tally of the answer counts one change, or none if the rule was like that already.
 type QueueSet struct {
@@ -7499,7 +7552,7 @@ type QueueSet struct {
 
 func (x *QueueSet) Reset() {
 	*x = QueueSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7511,7 +7564,7 @@ func (x *QueueSet) String() string {
 func (*QueueSet) ProtoMessage() {}
 
 func (x *QueueSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7524,7 +7577,7 @@ func (x *QueueSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
 func (*QueueSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *QueueSet) GetPattern() string {
@@ -7594,7 +7647,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7606,7 +7659,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7619,7 +7672,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Rate) GetCount() uint32 {
@@ -7658,7 +7711,7 @@ type QueueRule struct {
 
 func (x *QueueRule) Reset() {
 	*x = QueueRule{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7670,7 +7723,7 @@ func (x *QueueRule) String() string {
 func (*QueueRule) ProtoMessage() {}
 
 func (x *QueueRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7683,7 +7736,7 @@ func (x *QueueRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRule.ProtoReflect.Descriptor instead.
 func (*QueueRule) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *QueueRule) GetPattern() string {
@@ -7791,7 +7844,7 @@ type QueueBudget struct {
 
 func (x *QueueBudget) Reset() {
 	*x = QueueBudget{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7803,7 +7856,7 @@ func (x *QueueBudget) String() string {
 func (*QueueBudget) ProtoMessage() {}
 
 func (x *QueueBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7816,7 +7869,7 @@ func (x *QueueBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueBudget.ProtoReflect.Descriptor instead.
 func (*QueueBudget) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *QueueBudget) GetName() string {
@@ -7858,7 +7911,7 @@ type Spending struct {
 
 func (x *Spending) Reset() {
 	*x = Spending{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7870,7 +7923,7 @@ func (x *Spending) String() string {
 func (*Spending) ProtoMessage() {}
 
 func (x *Spending) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7883,7 +7936,7 @@ func (x *Spending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spending.ProtoReflect.Descriptor instead.
 func (*Spending) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Spending) GetBudget() *QueueBudget {
@@ -7954,7 +8007,7 @@ type Spent struct {
 
 func (x *Spent) Reset() {
 	*x = Spent{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7966,7 +8019,7 @@ func (x *Spent) String() string {
 func (*Spent) ProtoMessage() {}
 
 func (x *Spent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7979,7 +8032,7 @@ func (x *Spent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spent.ProtoReflect.Descriptor instead.
 func (*Spent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Spent) GetTMs() int64 {
@@ -8014,7 +8067,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8026,7 +8079,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8039,7 +8092,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Grants) GetTMs() int64 {
@@ -8071,7 +8124,7 @@ type Retried struct {
 
 func (x *Retried) Reset() {
 	*x = Retried{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8083,7 +8136,7 @@ func (x *Retried) String() string {
 func (*Retried) ProtoMessage() {}
 
 func (x *Retried) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8096,7 +8149,7 @@ func (x *Retried) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retried.ProtoReflect.Descriptor instead.
 func (*Retried) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Retried) GetBy() string {
@@ -8159,7 +8212,7 @@ type TriggerAdd struct {
 
 func (x *TriggerAdd) Reset() {
 	*x = TriggerAdd{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8171,7 +8224,7 @@ func (x *TriggerAdd) String() string {
 func (*TriggerAdd) ProtoMessage() {}
 
 func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8184,7 +8237,7 @@ func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerAdd.ProtoReflect.Descriptor instead.
 func (*TriggerAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TriggerAdd) GetName() string {
@@ -8246,7 +8299,7 @@ type TriggerRemove struct {
 
 func (x *TriggerRemove) Reset() {
 	*x = TriggerRemove{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8258,7 +8311,7 @@ func (x *TriggerRemove) String() string {
 func (*TriggerRemove) ProtoMessage() {}
 
 func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8271,7 +8324,7 @@ func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerRemove.ProtoReflect.Descriptor instead.
 func (*TriggerRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *TriggerRemove) GetName() string {
@@ -8306,7 +8359,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8318,7 +8371,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8331,7 +8384,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Trigger) GetName() string {
@@ -8457,7 +8510,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8469,7 +8522,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8482,7 +8535,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Stall) GetSinceWallMs() int64 {
@@ -8563,7 +8616,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8575,7 +8628,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8588,7 +8641,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -8699,7 +8752,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8711,7 +8764,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8724,7 +8777,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -8769,7 +8822,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8781,7 +8834,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8794,7 +8847,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -8838,7 +8891,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8850,7 +8903,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8863,7 +8916,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PathLock) GetPath() string {
@@ -8953,7 +9006,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8965,7 +9018,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8978,7 +9031,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -9001,7 +9054,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9013,7 +9066,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9026,7 +9079,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -9074,7 +9127,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9086,7 +9139,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9099,7 +9152,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -9126,7 +9179,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9138,7 +9191,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9151,7 +9204,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -9178,7 +9231,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9190,7 +9243,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9203,7 +9256,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -9231,7 +9284,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9243,7 +9296,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9256,7 +9309,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -9290,7 +9343,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9302,7 +9355,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9315,7 +9368,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -9351,7 +9404,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9363,7 +9416,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9376,7 +9429,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -9454,7 +9507,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9466,7 +9519,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9479,7 +9532,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -9519,7 +9572,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9531,7 +9584,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9544,7 +9597,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -9568,7 +9621,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9580,7 +9633,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9593,7 +9646,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -9651,7 +9704,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9663,7 +9716,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9676,7 +9729,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -9737,7 +9790,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9749,7 +9802,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9762,7 +9815,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Phase) GetId() string {
@@ -9924,7 +9977,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9936,7 +9989,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9949,7 +10002,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -10051,7 +10104,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10063,7 +10116,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10076,7 +10129,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -10239,7 +10292,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10251,7 +10304,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10264,7 +10317,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -10377,7 +10430,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10389,7 +10442,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10402,7 +10455,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -10559,7 +10612,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10571,7 +10624,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10584,7 +10637,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Entry) GetKey() string {
@@ -10773,7 +10826,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10785,7 +10838,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10798,7 +10851,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -10876,7 +10929,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10888,7 +10941,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10901,7 +10954,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Readers) GetRef() string {
@@ -10941,7 +10994,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10953,7 +11006,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10966,7 +11019,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -11037,7 +11090,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11049,7 +11102,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11062,7 +11115,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -11099,7 +11152,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11111,7 +11164,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11124,7 +11177,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -11168,7 +11221,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11180,7 +11233,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11193,7 +11246,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Mark) GetRef() string {
@@ -11247,7 +11300,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11259,7 +11312,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11272,7 +11325,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Previous) GetOwner() string {
@@ -11430,7 +11483,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11442,7 +11495,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11455,7 +11508,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Lease) GetKey() string {
@@ -11846,7 +11899,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11858,7 +11911,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11871,7 +11924,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -11988,7 +12041,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12000,7 +12053,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12013,7 +12066,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -12065,7 +12118,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12077,7 +12130,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12090,7 +12143,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -12134,7 +12187,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12146,7 +12199,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12159,7 +12212,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -12212,7 +12265,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12224,7 +12277,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12237,7 +12290,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -12292,7 +12345,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12304,7 +12357,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12317,7 +12370,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Ended) GetKey() string {
@@ -12404,7 +12457,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12416,7 +12469,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12429,7 +12482,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Loop) GetId() string {
@@ -12597,7 +12650,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12609,7 +12662,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12622,7 +12675,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -12764,7 +12817,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12776,7 +12829,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12789,7 +12842,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Kept) GetId() string {
@@ -12953,7 +13006,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12965,7 +13018,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12978,7 +13031,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -13180,7 +13233,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13192,7 +13245,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13205,7 +13258,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Node) GetId() string {
@@ -13284,7 +13337,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13296,7 +13349,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13309,7 +13362,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -13370,7 +13423,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13382,7 +13435,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13395,7 +13448,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -13522,7 +13575,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13534,7 +13587,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13547,7 +13600,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -13688,7 +13741,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13700,7 +13753,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13713,7 +13766,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Usage) GetPattern() string {
@@ -13794,7 +13847,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13806,7 +13859,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13819,7 +13872,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -13876,7 +13929,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13888,7 +13941,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13901,7 +13954,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -13936,7 +13989,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13948,7 +14001,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13961,7 +14014,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -13995,7 +14048,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14007,7 +14060,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14020,7 +14073,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -14096,7 +14149,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14108,7 +14161,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14121,7 +14174,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -14237,7 +14290,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14249,7 +14302,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14262,7 +14315,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Steered) GetId() string {
@@ -14326,7 +14379,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14338,7 +14391,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14351,7 +14404,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -14509,7 +14562,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14521,7 +14574,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14534,7 +14587,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -15082,7 +15135,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15094,7 +15147,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15107,7 +15160,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -15248,7 +15301,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15260,7 +15313,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15273,7 +15326,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Need) GetKey() string {
@@ -15308,7 +15361,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15320,7 +15373,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15333,7 +15386,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -15371,7 +15424,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15383,7 +15436,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15396,7 +15449,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -15473,7 +15526,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15485,7 +15538,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15498,7 +15551,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BoardHead) GetName() string {
@@ -15727,7 +15780,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15739,7 +15792,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15752,7 +15805,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Execution) GetId() string {
@@ -15817,7 +15870,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15829,7 +15882,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15842,7 +15895,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -15901,7 +15954,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15913,7 +15966,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15926,7 +15979,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -16075,7 +16128,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16087,7 +16140,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16100,7 +16153,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -16142,7 +16195,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16154,7 +16207,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16167,7 +16220,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -16195,7 +16248,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16207,7 +16260,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16220,7 +16273,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -16296,6 +16349,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_StoredFile
 	//	*SnapshotRecord_PatternRuns
 	//	*SnapshotRecord_Ancestry
+	//	*SnapshotRecord_GroupTurn
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -16304,7 +16358,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16316,7 +16370,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16329,7 +16383,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -16769,6 +16823,15 @@ func (x *SnapshotRecord) GetAncestry() *Ancestry {
 	return nil
 }
 
+func (x *SnapshotRecord) GetGroupTurn() *GroupTurn {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_GroupTurn); ok {
+			return x.GroupTurn
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -16968,6 +17031,10 @@ type SnapshotRecord_Ancestry struct {
 	Ancestry *Ancestry `protobuf:"bytes,87,opt,name=ancestry,proto3,oneof"`
 }
 
+type SnapshotRecord_GroupTurn struct {
+	GroupTurn *GroupTurn `protobuf:"bytes,88,opt,name=group_turn,json=groupTurn,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -17062,6 +17129,8 @@ func (*SnapshotRecord_PatternRuns) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Ancestry) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_GroupTurn) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -17076,7 +17145,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17088,7 +17157,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17101,7 +17170,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Job) GetId() uint64 {
@@ -17145,7 +17214,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17157,7 +17226,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17170,7 +17239,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Floor) GetKey() string {
@@ -17205,7 +17274,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17217,7 +17286,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17230,7 +17299,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -17259,7 +17328,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17271,7 +17340,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17284,7 +17353,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -17834,7 +17903,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\t_assigneeB\b\n" +
 	"\x06_value\"\x1d\n" +
 	"\aKeyList\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\tR\x04keys\"\xc7\x02\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\"8\n" +
+	"\tGroupTurn\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
+	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xc7\x02\n" +
 	"\bQueueSet\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\x06paused\x18\x02 \x01(\bH\x00R\x06paused\x88\x01\x01\x12$\n" +
@@ -18835,7 +18907,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x84\x16\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xc4\x16\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -18895,7 +18967,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vstored_file\x18U \x01(\v2\x1e.raftboard.board.v1.StoredFileH\x00R\n" +
 	"storedFile\x12D\n" +
 	"\fpattern_runs\x18V \x01(\v2\x1f.raftboard.board.v1.PatternRunsH\x00R\vpatternRuns\x12:\n" +
-	"\bancestry\x18W \x01(\v2\x1c.raftboard.board.v1.AncestryH\x00R\bancestry\x12\x12\n" +
+	"\bancestry\x18W \x01(\v2\x1c.raftboard.board.v1.AncestryH\x00R\bancestry\x12>\n" +
+	"\n" +
+	"group_turn\x18X \x01(\v2\x1d.raftboard.board.v1.GroupTurnH\x00R\tgroupTurn\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -19175,7 +19249,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 142)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 143)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -19255,132 +19329,133 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*RetryItems)(nil),       // 75: raftboard.board.v1.RetryItems
 	(*EditItems)(nil),        // 76: raftboard.board.v1.EditItems
 	(*KeyList)(nil),          // 77: raftboard.board.v1.KeyList
-	(*QueueSet)(nil),         // 78: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 79: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 80: raftboard.board.v1.QueueRule
-	(*QueueBudget)(nil),      // 81: raftboard.board.v1.QueueBudget
-	(*Spending)(nil),         // 82: raftboard.board.v1.Spending
-	(*Spent)(nil),            // 83: raftboard.board.v1.Spent
-	(*Grants)(nil),           // 84: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 85: raftboard.board.v1.Retried
-	(*TriggerAdd)(nil),       // 86: raftboard.board.v1.TriggerAdd
-	(*TriggerRemove)(nil),    // 87: raftboard.board.v1.TriggerRemove
-	(*Trigger)(nil),          // 88: raftboard.board.v1.Trigger
-	(*Stall)(nil),            // 89: raftboard.board.v1.Stall
-	(*Firing)(nil),           // 90: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 91: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 92: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 93: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 94: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 95: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 96: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 97: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 98: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 99: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 100: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 101: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 102: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 103: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 104: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 105: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 106: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 107: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 108: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 109: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 110: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 111: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 112: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 113: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 114: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 115: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 116: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 117: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 118: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 119: raftboard.board.v1.Lease
-	(*Lineage)(nil),          // 120: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 121: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 122: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 123: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 124: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 125: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 126: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 127: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 128: raftboard.board.v1.Kept
-	(*Event)(nil),            // 129: raftboard.board.v1.Event
-	(*Node)(nil),             // 130: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 131: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 132: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 133: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 134: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 135: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 136: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 137: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 138: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 139: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 140: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 141: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 142: raftboard.board.v1.Result
-	(*Tally)(nil),            // 143: raftboard.board.v1.Tally
-	(*Need)(nil),             // 144: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 145: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 146: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 147: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 148: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 149: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 150: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 151: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 152: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 153: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 154: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 155: raftboard.board.v1.Job
-	(*Floor)(nil),            // 156: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 157: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 158: raftboard.board.v1.Wording
-	(*Report)(nil),           // 159: raftboard.board.v1.Report
-	(*Post)(nil),             // 160: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 161: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 162: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 163: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 164: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 165: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 166: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 167: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 168: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 169: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 170: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 171: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 172: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 173: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 174: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 175: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 176: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 177: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 178: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 179: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 180: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 181: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 182: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 183: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 184: raftboard.board.v1.AttachmentSweep
-	(*Process)(nil),          // 185: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 186: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 187: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 188: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 189: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 190: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 191: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 192: raftboard.board.v1.Watermark
-	(*File)(nil),             // 193: raftboard.board.v1.File
-	(*FileChange)(nil),       // 194: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 195: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 196: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 197: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 198: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 199: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 200: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 201: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 202: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 203: raftboard.board.v1.StoredFile
+	(*GroupTurn)(nil),        // 78: raftboard.board.v1.GroupTurn
+	(*QueueSet)(nil),         // 79: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 80: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 81: raftboard.board.v1.QueueRule
+	(*QueueBudget)(nil),      // 82: raftboard.board.v1.QueueBudget
+	(*Spending)(nil),         // 83: raftboard.board.v1.Spending
+	(*Spent)(nil),            // 84: raftboard.board.v1.Spent
+	(*Grants)(nil),           // 85: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 86: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 87: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 88: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 89: raftboard.board.v1.Trigger
+	(*Stall)(nil),            // 90: raftboard.board.v1.Stall
+	(*Firing)(nil),           // 91: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 92: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 93: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 94: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 95: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 96: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 97: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 98: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 99: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 100: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 101: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 102: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 103: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 104: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 105: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 106: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 107: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 108: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 109: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 110: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 111: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 112: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 113: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 114: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 115: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 116: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 117: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 118: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 119: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 120: raftboard.board.v1.Lease
+	(*Lineage)(nil),          // 121: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 122: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 123: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 124: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 125: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 126: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 127: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 128: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 129: raftboard.board.v1.Kept
+	(*Event)(nil),            // 130: raftboard.board.v1.Event
+	(*Node)(nil),             // 131: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 132: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 133: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 134: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 135: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 136: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 137: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 138: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 139: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 140: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 141: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 142: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 143: raftboard.board.v1.Result
+	(*Tally)(nil),            // 144: raftboard.board.v1.Tally
+	(*Need)(nil),             // 145: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 146: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 147: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 148: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 149: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 150: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 151: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 152: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 153: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 154: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 155: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 156: raftboard.board.v1.Job
+	(*Floor)(nil),            // 157: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 158: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 159: raftboard.board.v1.Wording
+	(*Report)(nil),           // 160: raftboard.board.v1.Report
+	(*Post)(nil),             // 161: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 162: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 163: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 164: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 165: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 166: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 167: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 168: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 169: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 170: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 171: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 172: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 173: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 174: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 175: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 176: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 177: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 178: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 179: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 180: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 181: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 182: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 183: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 184: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 185: raftboard.board.v1.AttachmentSweep
+	(*Process)(nil),          // 186: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 187: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 188: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 189: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 190: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 191: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 192: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 193: raftboard.board.v1.Watermark
+	(*File)(nil),             // 194: raftboard.board.v1.File
+	(*FileChange)(nil),       // 195: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 196: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 197: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 198: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 199: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 200: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 201: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 202: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 203: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 204: raftboard.board.v1.StoredFile
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19389,7 +19464,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	159, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	160, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -19430,63 +19505,63 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	59,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	69,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	72,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	94,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	98,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	99,  // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	100, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	101, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	102, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	103, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	104, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	105, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	160, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	161, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	162, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	163, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	164, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	165, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	166, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	167, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	168, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	169, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	170, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	171, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	172, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	173, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	174, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	175, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	176, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	177, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	178, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	95,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	99,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	100, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	101, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	102, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	103, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	104, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	105, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	106, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	161, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	162, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	163, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	164, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	165, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	166, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	167, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	168, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	169, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	170, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	171, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	172, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	173, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	174, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	175, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	176, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	177, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	178, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	179, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	78,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	91,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	92,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	179, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	79,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	92,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	93,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	180, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	86,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	87,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	159, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	180, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	181, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	182, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	183, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	184, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	130, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	87,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	88,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	160, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	181, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	182, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	183, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	184, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	185, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	131, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	110, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	110, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	185, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	111, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	111, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	186, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	186, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	187, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	186, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	187, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -19496,21 +19571,21 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	61,  // 110: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
 	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	101, // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	160, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	168, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	169, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	170, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	171, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	172, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	173, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	180, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	181, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	102, // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	161, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	169, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	170, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	171, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	172, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	173, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	174, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	181, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	182, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	186, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	187, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
 	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
@@ -19519,7 +19594,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	186, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	187, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
@@ -19527,157 +19602,158 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	187, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	79,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	81,  // 146: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	79,  // 147: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	84,  // 148: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	82,  // 149: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	81,  // 150: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	83,  // 151: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	188, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 146: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	80,  // 147: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 148: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 149: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 150: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 151: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
 	1,   // 152: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
 	1,   // 153: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	89,  // 154: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	88,  // 155: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	186, // 156: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	120, // 157: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	90,  // 154: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	89,  // 155: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	187, // 156: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	121, // 157: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
 	43,  // 158: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	95,  // 159: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	96,  // 160: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	97,  // 161: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	96,  // 159: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	97,  // 160: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 161: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
 	43,  // 162: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 163: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	98,  // 163: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
 	2,   // 164: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
 	3,   // 165: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	96,  // 166: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	97,  // 167: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	97,  // 166: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 167: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	4,   // 168: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	109, // 169: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	188, // 170: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	110, // 169: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	189, // 170: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	10,  // 171: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	43,  // 172: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	186, // 173: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	114, // 174: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	117, // 175: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	121, // 176: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	112, // 177: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	187, // 173: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	115, // 174: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	118, // 175: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	122, // 176: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	113, // 177: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
 	6,   // 178: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
 	5,   // 179: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
 	6,   // 180: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	118, // 181: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	85,  // 182: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	120, // 183: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	119, // 181: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 182: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	121, // 183: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
 	1,   // 184: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	121, // 185: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	123, // 186: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	122, // 185: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	124, // 186: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
 	6,   // 187: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
 	8,   // 188: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	125, // 189: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	185, // 190: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	126, // 189: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	186, // 190: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
 	57,  // 191: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
 	58,  // 192: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	176, // 193: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	91,  // 194: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	177, // 193: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	92,  // 194: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
 	11,  // 195: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	12,  // 196: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
 	9,   // 197: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
 	10,  // 198: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
 	6,   // 199: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
 	12,  // 200: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	131, // 201: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	130, // 202: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	132, // 201: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	131, // 202: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
 	18,  // 203: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
 	71,  // 204: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	135, // 205: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	138, // 206: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	137, // 207: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	136, // 205: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	139, // 206: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	138, // 207: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
 	16,  // 208: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
 	21,  // 209: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	118, // 210: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	143, // 211: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	119, // 210: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	144, // 211: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
 	11,  // 212: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
 	12,  // 213: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	158, // 214: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	118, // 215: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	141, // 216: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	125, // 217: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	145, // 218: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	142, // 219: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	159, // 214: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	119, // 215: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	142, // 216: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	126, // 217: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	146, // 218: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	143, // 219: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
 	13,  // 220: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	143, // 221: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	144, // 222: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	125, // 223: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	144, // 221: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	145, // 222: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	126, // 223: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
 	7,   // 224: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	85,  // 225: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	93,  // 226: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	186, // 227: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	117, // 228: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	116, // 229: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	189, // 230: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	86,  // 225: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	94,  // 226: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	187, // 227: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	118, // 228: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	117, // 229: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	190, // 230: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
 	12,  // 231: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
 	8,   // 232: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	132, // 233: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	110, // 234: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	133, // 235: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	190, // 236: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	106, // 237: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	107, // 238: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	133, // 233: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	111, // 234: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	134, // 235: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	191, // 236: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	107, // 237: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	108, // 238: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
 	14,  // 239: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
 	15,  // 240: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	153, // 241: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	147, // 242: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	111, // 243: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	119, // 244: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	126, // 245: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	128, // 246: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	129, // 247: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	152, // 248: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	157, // 249: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	151, // 250: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	112, // 251: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	113, // 252: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	115, // 253: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	134, // 254: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	156, // 255: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	154, // 241: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	148, // 242: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	112, // 243: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	120, // 244: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	127, // 245: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	129, // 246: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	130, // 247: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	153, // 248: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	158, // 249: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	152, // 250: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	113, // 251: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	114, // 252: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	116, // 253: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	135, // 254: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	157, // 255: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
 	38,  // 256: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	106, // 257: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	107, // 258: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	108, // 259: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	150, // 260: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	149, // 261: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	106, // 262: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	148, // 263: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	127, // 264: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	191, // 265: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	192, // 266: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	193, // 267: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	194, // 268: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	195, // 269: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	196, // 270: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	155, // 271: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	111, // 272: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	136, // 273: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	80,  // 274: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	139, // 275: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	140, // 276: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	88,  // 277: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	90,  // 278: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	197, // 279: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	198, // 280: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	199, // 281: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	200, // 282: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	201, // 283: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	202, // 284: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	203, // 285: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	122, // 286: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	124, // 287: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	21,  // 288: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	132, // 289: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	290, // [290:290] is the sub-list for method output_type
-	290, // [290:290] is the sub-list for method input_type
-	290, // [290:290] is the sub-list for extension type_name
-	290, // [290:290] is the sub-list for extension extendee
-	0,   // [0:290] is the sub-list for field type_name
+	107, // 257: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	108, // 258: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	109, // 259: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	151, // 260: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	150, // 261: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	107, // 262: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	149, // 263: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	128, // 264: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	192, // 265: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	193, // 266: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	194, // 267: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	195, // 268: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	196, // 269: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	197, // 270: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	156, // 271: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	112, // 272: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	137, // 273: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 274: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	140, // 275: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	141, // 276: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 277: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	91,  // 278: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	198, // 279: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	199, // 280: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	200, // 281: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	201, // 282: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	202, // 283: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	203, // 284: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	204, // 285: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	123, // 286: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	125, // 287: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 288: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	21,  // 289: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	133, // 290: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	291, // [291:291] is the sub-list for method output_type
+	291, // [291:291] is the sub-list for method input_type
+	291, // [291:291] is the sub-list for extension type_name
+	291, // [291:291] is the sub-list for extension extendee
+	0,   // [0:291] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -19817,18 +19893,18 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[53].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[81].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[65].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[75].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[82].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[84].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[102].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[125].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[137].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[94].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[103].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[126].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[138].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -19876,6 +19952,7 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_StoredFile)(nil),
 		(*SnapshotRecord_PatternRuns)(nil),
 		(*SnapshotRecord_Ancestry)(nil),
+		(*SnapshotRecord_GroupTurn)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -19883,7 +19960,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      17,
-			NumMessages:   142,
+			NumMessages:   143,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -93,7 +93,7 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
-	if r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetFailureStreak() != nil && RecordLevel(r) == Level5 || r.GetUsage().GetDay() != nil || r.GetFollowUp().GetKind() > triggersLeft ||
+	if r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetGroupTurn() != nil || r.GetFailureStreak() != nil && RecordLevel(r) == Level5 || r.GetUsage().GetDay() != nil || r.GetFollowUp().GetKind() > triggersLeft ||
 		r.GetTrigger().GetEvent() == onStalled {
 		return nil, nil
 	}

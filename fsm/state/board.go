@@ -71,6 +71,9 @@ type board struct {
 	patterns      patternQueues
 	statuses      statusIndex
 	rules         patternMap[*ruleIndex]
+	fairRules     int    // how many of them are fair
+	ruledKey      string // whose rules were asked for last: a grant asks several times
+	ruledBy       []*ruleIndex
 	triggers      triggerIndex
 	firingBytes   int // what the firings count against the memory budget
 	countsBytes   int // and the counts of items

@@ -86,6 +86,7 @@ func (x *Txn) commitLeases(at uint64) {
 	for _, ch := range leaseTable.staged(x).list {
 		x.commitLease(at, x.b.keptKey(ch.key), ch.v)
 	}
+	x.commitTurns(at)
 }
 
 func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {

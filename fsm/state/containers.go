@@ -198,3 +198,16 @@ func (c *lineList) Scan(each func(inLine) bool) { (*ordered.List[inLine])(c).Sca
 func (c *lineList) Ascend(from inLine, each func(inLine) bool) {
 	(*ordered.List[inLine])(c).Ascend(from, each)
 }
+
+type queuedList ordered.List[queued]
+
+func (c *queuedList) Len() int                    { return (*ordered.List[queued])(c).Len() }
+func (c *queuedList) Set(v queued)                { (*ordered.List[queued])(c).Set(v) }
+func (c *queuedList) Delete(v queued) bool        { return (*ordered.List[queued])(c).Delete(v) }
+func (c *queuedList) Scan(each func(queued) bool) { (*ordered.List[queued])(c).Scan(each) }
+
+type turnList ordered.List[turn]
+
+func (c *turnList) Set(v turn)                { (*ordered.List[turn])(c).Set(v) }
+func (c *turnList) Delete(v turn)             { (*ordered.List[turn])(c).Delete(v) }
+func (c *turnList) Scan(each func(turn) bool) { (*ordered.List[turn])(c).Scan(each) }

@@ -38,7 +38,7 @@ type patternQueues struct {
 // also returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
 func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardpb.NamespaceCounts) {
 	q := x.b.patternQueue(p)
-	return q.ready.first(x, "", after, nil).key, &q.counts
+	return choose(q.ready.offers(x, nil, "", after, nil)), &q.counts
 }
 
 func (b *board) patternQueue(p Pattern) *patternQueue {
@@ -94,9 +94,12 @@ func (c *patternQueues) sweep(b *board) {
 	room := patternQueueCopies * items
 	for _, q := range all[:min(len(all), maxPatternQueues)] {
 		if room -= int(q.counts.Ready); room < 0 || c.clock-q.used > uint64(items+patternQueueIdle) {
-			return
+			break
 		}
 		c.add(q)
+	}
+	for _, q := range all[len(c.all):] { // or the groups would keep them
+		q.ready.steered.Ascend("", func(_ string, s *section) bool { s.dropLanes(); return true })
 	}
 }
 

@@ -33,6 +33,8 @@ type section struct {
 	rules      []*ruleIndex
 	byPriority []lineList // nil until the first item: most namespaces never have one
 	size       int
+	fair       *ruleIndex // whose groups have lanes here, or nil
+	turns      turnList   // those groups
 }
 
 // inLine is an item among those of its priority.
@@ -85,12 +87,17 @@ func (q *readyQueue) add(in sectionName, item queued) {
 	}
 	s.byPriority[item.priority].Set(inLine{item.pos, item.key})
 	s.size++
+	if s.fair != nil {
+		s.lane(s.fair.groupOf(item.key)).items.Set(item)
+	}
 }
 
 func (q *readyQueue) remove(in sectionName, item queued) {
 	s := q.section(in)
 	if s.size > 0 && s.byPriority[item.priority].Delete(inLine{pos: item.pos}) {
-		s.size--
+		if s.size--; s.fair != nil {
+			s.removeFromLane(item)
+		}
 	}
 	if s.size == 0 && in.text != "" {
 		q.steered.Delete(in.text)
@@ -137,19 +144,21 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	}
 }
 
-// first is the most urgent item behind a position that a principal may claim now.
-func (q *readyQueue) first(x *Txn, principal string, after uint64, skip func(key string) bool) queued {
-	first := q.plain.first(after, skip)
+// offers adds the items behind a position among which the next claim of a principal chooses.
+func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint64, skip func(key string) bool) []offer {
+	if q.plain.size > 0 {
+		offers = append(offers, offer{queued: q.plain.first(after, skip)})
+	}
 	q.sectionsFor(principal, func(s *section) {
 		x.s.meter.spend(1)
 		if x.holdOf(s.rules, 1, 1).Why != "" {
 			return
 		}
-		if item := s.first(after, skip); item.before(first) {
-			first = item
+		if offers = append(offers, offer{s.first(after, skip), s.rules, false}); s.buildLanes() {
+			offers = append(offers, offer{s.firstInTurn(after, skip), s.rules, true})
 		}
 	})
-	return first
+	return offers
 }
 
 // hold is what keeps a principal from the ready items of a queue in which first found none.
@@ -162,7 +171,7 @@ func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 	return h
 }
 
-// regroup moves the items of a pattern to their new sections after its rule has come or gone.
+// regroup moves the items of a pattern to their new sections after its rule has come or gone, or its turns have.
 func (q *readyQueue) regroup(b *board, p Pattern) {
 	for _, name := range append([]string{""}, q.steered.Keys()...) {
 		from := sectionName{text: name}
@@ -171,6 +180,7 @@ func (q *readyQueue) regroup(b *board, p Pattern) {
 		if len(moving) == 0 {
 			continue
 		}
+		s.dropLanes()
 		// They had the same rules, and have all gained or lost the same one.
 		assignee, _, _ := strings.Cut(name, "\x00")
 		to := b.sectionOf(moving[0].key, assignee)
@@ -229,7 +239,7 @@ func (x *Txn) queuesOf(p Pattern, spaces []*Space, each func(*readyQueue)) {
 	}
 }
 
-// FirstClaimable is the key of the most urgent item of a pattern, behind a position, that a principal may claim
+// FirstClaimable is the key of the next item of a pattern, behind a position, that a principal may claim
 // now, or "". The items that this Txn staged do not show, but its grants count against the rules.
 func (x *Txn) FirstClaimable(p Pattern, spaces []*Space, principal string, after uint64) string {
 	return x.FirstClaimableExcept(p, spaces, principal, after, nil)
@@ -237,13 +247,26 @@ func (x *Txn) FirstClaimable(p Pattern, spaces []*Space, principal string, after
 
 // FirstClaimableExcept is FirstClaimable without the items that skip names. It gives up after a few dozen of them.
 func (x *Txn) FirstClaimableExcept(p Pattern, spaces []*Space, principal string, after uint64, skip func(key string) bool) string {
-	var first queued
-	x.queuesOf(p, spaces, func(q *readyQueue) {
-		if item := q.first(x, principal, after, skip); item.before(first) {
-			first = item
+	return x.chooseFrom(make([]offer, 0, 4), p, spaces, principal, after, skip)
+}
+
+// FirstClaimableWithStaged is FirstClaimable with the items that this Txn has made ready.
+func (x *Txn) FirstClaimableWithStaged(p Pattern, spaces []*Space, principal string) string {
+	offers := make([]offer, 0, 4)
+	x.StagedClaimable(principal, func(l *boardpb.Lease) {
+		if p.Match(l.Key) {
+			offers = append(offers, offer{queued{Priority(l), l.QueuePos, l.Key}, x.b.rulesOf(l.Key), false})
 		}
 	})
-	return first.key
+	return x.chooseFrom(offers, p, spaces, principal, 0, nil)
+}
+
+func (x *Txn) chooseFrom(offers []offer, p Pattern, spaces []*Space, principal string, after uint64, skip func(key string) bool) string {
+	x.queuesOf(p, spaces, func(q *readyQueue) { offers = q.offers(x, offers, principal, after, skip) })
+	if len(offers) == 2 && offers[1].inTurn && offers[1].pos > 0 { // both are of one section, as usual
+		return offers[1].key
+	}
+	return choose(offers)
 }
 
 // PatternHold names a rule that keeps a principal from ready items of a pattern.

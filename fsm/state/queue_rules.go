@@ -48,6 +48,10 @@ type ruleIndex struct {
 	counts  ruleCounts
 	staged  ruleCounts // what the Txn adds to them
 	touched bool       // it is in Txn.rules
+
+	groups  map[string]*turnGroup // by name; nil unless the rule is fair
+	groupAt int                   // where a key has that name
+	recent  *turnGroup            // which was asked for last: a claim asks several times
 }
 
 type ruleCounts struct{ running, pending int }
@@ -65,6 +69,8 @@ func (c *ruleCounts) add(l *boardpb.Lease, sign int) {
 func (b *board) rulesOf(key string) (rules []*ruleIndex) {
 	if b.rules.empty() || IsLock(key) {
 		return nil
+	} else if key == b.ruledKey {
+		return b.ruledBy
 	}
 	b.rules.matching(key, func(r *ruleIndex) {
 		if rules == nil {
@@ -76,6 +82,7 @@ func (b *board) rulesOf(key string) (rules []*ruleIndex) {
 	if len(rules) > 1 {
 		slices.SortFunc(rules, func(a, b *ruleIndex) int { return strings.Compare(a.pattern.text, b.pattern.text) })
 	}
+	b.ruledKey, b.ruledBy = key, rules
 	return rules
 }
 
@@ -96,15 +103,18 @@ func (b *board) addRule(pattern string) *ruleIndex {
 	r := &ruleIndex{pattern: p}
 	r.alone = sectionName{"\x00" + pattern, []*ruleIndex{r}}
 	b.rules.add(p, r)
+	b.ruledKey, b.ruledBy = "", nil
 	return r
 }
 
 // indexRules begins a recount, which then counts each lease for its rules.
 func (b *board) indexRules() {
-	b.rules = patternMap[*ruleIndex]{}
-	ruleTable.on(b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
+	b.rules, b.fairRules = patternMap[*ruleIndex]{}, 0
+	ruleTable.on(b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		if _, why := ParsePattern(pattern); why == "" { // a forged file is refused later
-			b.addRule(pattern)
+			if r := b.addRule(pattern); rec.newest().Fair {
+				b.recountTurns(r)
+			}
 		}
 		return true
 	})
@@ -133,14 +143,19 @@ func (x *Txn) commitRules(at uint64) {
 	for _, ch := range ruleTable.staged(x).list {
 		old, existed := ruleTable.on(b).get(ch.key)
 		x.s.followRate(b, old, ch.v)
-		if existed != ch.drop {
+		if existed != ch.drop && old.GetFair() == ch.v.GetFair() {
 			continue
 		}
 		p, _ := ParsePattern(ch.key)
-		if existed {
-			b.rules.remove(p)
-		} else {
+		if !existed {
 			b.countForRule(b.addRule(ch.key))
+		}
+		if old.GetFair() != ch.v.GetFair() {
+			x.switchTurns(at, b.rules.get(p))
+		}
+		if ch.drop {
+			b.rules.remove(p)
+			b.ruledKey, b.ruledBy = "", nil
 		}
 		for _, space := range b.schema.Meets(p) {
 			b.queueOf(space).regroup(b, p)

@@ -67,8 +67,7 @@ type Table[V any] struct {
 	keys      *keyDirectory                // takes the place of records for entries and leases, which hold their own digests
 	part      func(*keyRecords) *Record[V] // of this table
 	index     ordered.Tree[*Record[V]]
-	published Index[V]
-	dirty     bool
+	published Index[V] // empty after a change of the index
 	garbage   *garbage
 	meter     *meter
 	last      struct { // what was asked for last, or put: a command asks for it many times
@@ -84,7 +83,7 @@ type summed[V any] struct {
 }
 
 func newTable[V any](g *garbage, m *meter) *Table[V] {
-	return &Table[V]{dirty: true, garbage: g, meter: m}
+	return &Table[V]{garbage: g, meter: m}
 }
 
 // find is the record of a key in a table without a directory, or nil.
@@ -152,7 +151,7 @@ func (t *Table[V]) link(key string, v *version[V]) {
 			t.records[key], r = t.last.record, &t.last.record.Record
 		}
 		t.index.Add(key, r)
-		t.dirty = true
+		t.published = Index[V]{}
 	}
 	t.push(r, v)
 }
@@ -179,7 +178,7 @@ func (t *Table[V]) drop(at uint64, key string) (was Sum) {
 		delete(t.records, key)
 	}
 	t.index.Remove(key)
-	t.dirty = true
+	t.published = Index[V]{}
 	return was
 }
 
@@ -195,11 +194,8 @@ func (t *Table[V]) len() int { return t.index.Len() }
 
 // publish returns the index as readers may hold it for any time.
 func (t *Table[V]) publish() Index[V] {
-	if t.dirty {
-		t.published, t.dirty = Index[V]{}, false
-		if t.index.Len() > 0 { // most tables of most boards are empty
-			t.published.tree = new(t.index.Copy())
-		}
+	if t.published.tree == nil && t.index.Len() > 0 { // most tables of most boards are empty
+		t.published.tree = new(t.index.Copy())
 	}
 	return t.published
 }

@@ -134,7 +134,7 @@ func contentsOf(record []byte) (kind uploadedKind, fields span) {
 		case "lease", "phase", "phase_state", "past_phase":
 			kind = sharingRecord
 		case "loop", "kept", "event", "audit", "readers", "read_pair", "wait", "member", "file_seen", "conflict",
-			"attempt_log", "item_counts", "failure_streak", "pattern_runs", "ancestry":
+			"attempt_log", "item_counts", "failure_streak", "pattern_runs", "ancestry", "group_turn":
 			kind = bookkeepingRecord
 		default:
 			return

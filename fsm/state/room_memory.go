@@ -22,6 +22,7 @@ const (
 	loopMemory      = 2048 // with the answers that it remembers
 	recordMemory    = 640  // a message, a remembered answer, an audit record and the like
 	readersMemory   = 1024 // the readers of one record
+	turnMemory      = 1024 // a group that waits for its turn
 	stepByteMemory  = 4    // a byte of the remembered answer to a work batch: a window may have that much room to spare
 
 	postEventBytes = 256 // the text of the event of a post, for an estimate
@@ -102,7 +103,7 @@ func (b *board) bookkeepingMemory() int {
 	records := keptTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() + pairTable.on(b).len() +
 		waitTable.on(b).len() + memberTable.on(b).len() + runsTable.on(b).len()
 	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()+triggerTable.on(b).len()) +
-		readersMemory*readerTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) +
+		readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) +
 		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory() + b.lineage.runs.memory + b.lineage.ancestry.memory
 }
 

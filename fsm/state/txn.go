@@ -33,6 +33,7 @@ type Txn struct {
 	doneHeader packed          // the same
 
 	rules    []*ruleIndex  // those that it changed, or counts for
+	turns    []*turnGroup  // the same for groups under fair rules
 	groups   []*afterGroup // the same for entries of after
 	groupsOf *board        // which has those
 	newLinks newLinks
@@ -149,6 +150,7 @@ func (x *Txn) Discard() {
 	x.attaches, x.attachedBytes = false, 0
 	x.rechecked, x.newlyOwed, x.needsOf, x.needs = false, nil, nil, nil
 	x.discardRules()
+	x.discardTurns()
 	x.discardGroups()
 	x.newLinks.reset()
 	clear(x.answers)
@@ -300,6 +302,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	flipped := x.linkAfter(old, l)
 	x.countForRules(old, l)
 	x.placeInQueue(l)
+	x.countForTurns(old, l)
 	if old == nil {
 		x.head.liveBytes += leaseOverhead + lockKeyBytes(l.Key)
 	}

@@ -1,0 +1,169 @@
+package state
+
+import (
+	"cmp"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Under a fair rule, the groups of keys take turns. A group has a record only while it has a ready item. The record
+// says since when the group waits: since its last grant, or else since its first item became ready. The rest follows
+// from the leases. A group without a record, as in a fork of an earlier rev, has waited longest.
+
+var turnTable = new(plainTable[*boardpb.GroupTurn]) // constant: by id
+
+func (e *encoder) groupTurn(board string, v *boardpb.GroupTurn) Sum {
+	e.start('q', board)
+	e.str(v.Id)
+	e.u64(v.SincePos)
+	return e.sum()
+}
+
+func (f *forking) turns() {
+	turnTable.walk(f.then, func(v *boardpb.GroupTurn) bool { return f.carry("group_turn", v, 0) })
+}
+
+// turnGroup is a group with ready or running items. A Txn changes it at once, so that the claim inside a completion
+// sees what the completion did. Discard undoes that.
+type turnGroup struct {
+	id string // of its record
+	standing
+	committed standing
+	touched   bool // it is in Txn.turns
+	rule      *ruleIndex
+	lanes     []lane
+	record    *summed[*boardpb.GroupTurn] // if it is known, which saves a grant the search
+}
+
+type standing struct {
+	running, ready int32
+	since          uint64 // a queue position
+}
+
+func (s *standing) count(l *boardpb.Lease, sign int32) {
+	if isHeld(l) {
+		s.running += sign
+	} else if l.GetQueuePos() > 0 {
+		s.ready += sign
+	}
+}
+
+func (r *ruleIndex) fair() bool { return r.groups != nil }
+
+func (g *turnGroup) name() string { return g.id[len(g.rule.pattern.text)+1:] }
+
+// groupOf returns the group of a key under a fair rule, which it makes if need be.
+func (r *ruleIndex) groupOf(key string) *turnGroup {
+	name, _, _ := strings.Cut(key[r.groupAt:], "/")
+	if r.recent == nil || r.recent.name() != name {
+		if r.recent = r.groups[name]; r.recent == nil {
+			r.recent = &turnGroup{id: r.pattern.text + " " + name, rule: r}
+			r.groups[r.recent.name()] = r.recent
+		}
+	}
+	return r.recent
+}
+
+// countForTurns follows a staged change of a lease.
+func (x *Txn) countForTurns(old, l *boardpb.Lease) {
+	if x.b.fairRules == 0 || isHeld(old) == isHeld(l) && old.GetQueuePos() == l.QueuePos || x.Space(l.Key) == nil {
+		return
+	}
+	for _, r := range x.b.rulesOf(l.Key) {
+		if !r.fair() {
+			continue
+		}
+		g := r.groupOf(l.Key)
+		if !g.touched {
+			g.touched, g.committed, x.turns = true, g.standing, append(x.turns, g)
+		}
+		next := g.standing
+		next.count(old, -1)
+		if next.count(l, +1); isHeld(l) || g.ready == 0 && next.ready > 0 {
+			next.since = x.takeQueuePos()
+		}
+		g.move(next)
+	}
+}
+
+func (x *Txn) commitTurns(at uint64) {
+	for _, g := range x.turns {
+		if g.ready == 0 || g.since != g.committed.since {
+			x.storeTurn(at, g)
+		}
+		g.committed = g.standing
+	}
+}
+
+func (x *Txn) storeTurn(at uint64, g *turnGroup) {
+	t := turnTable.on(x.b)
+	if g.record != nil {
+		t.last.key, t.last.record = g.id, g.record
+	}
+	if x.b.unpublished |= 1 << turnTable.position; g.ready == 0 {
+		x.account(t.drop(at, g.id), Sum{})
+	} else {
+		v := &boardpb.GroupTurn{Id: g.id, SincePos: g.since}
+		sum := x.s.enc.groupTurn(x.b.name, v)
+		x.account(t.put(at, g.id, v, sum), sum)
+	}
+	g.record = t.last.record
+}
+
+// discardTurns also runs after a commit, and forgets the groups that have nothing left.
+func (x *Txn) discardTurns() {
+	for _, g := range x.turns {
+		g.move(g.committed)
+		if g.touched = false; g.running+g.ready == 0 {
+			delete(g.rule.groups, g.name())
+			g.rule.recent = nil
+		}
+	}
+	clear(x.turns)
+	x.turns = x.turns[:0]
+}
+
+// countGroups makes a rule fair. It lists the groups with ready items, each as waiting since its oldest one.
+func (b *board) countGroups(r *ruleIndex) (waiting []*turnGroup) {
+	b.fairRules++
+	r.groups, r.groupAt = map[string]*turnGroup{}, strings.LastIndexByte(r.pattern.Prefix(), '/')+1
+	b.eachMatching(r.pattern, func(l *boardpb.Lease) {
+		if l.QueuePos == 0 && !isHeld(l) {
+			return
+		}
+		g := r.groupOf(l.Key)
+		if g.count(l, +1); l.QueuePos > 0 {
+			if g.since = min(cmp.Or(g.since, l.QueuePos), l.QueuePos); g.ready == 1 {
+				waiting = append(waiting, g)
+			}
+		}
+	})
+	return waiting
+}
+
+// recountTurns derives the groups of a fair rule from the records.
+func (b *board) recountTurns(r *ruleIndex) {
+	for _, g := range b.countGroups(r) {
+		v, _ := turnTable.on(b).get(g.id)
+		g.since = v.GetSincePos()
+	}
+}
+
+// switchTurns begins or ends the turns under a rule. The caller regroups the queues.
+func (x *Txn) switchTurns(at uint64, r *ruleIndex) {
+	if !r.fair() {
+		for _, g := range x.b.countGroups(r) {
+			x.storeTurn(at, g)
+		}
+		return
+	}
+	r.groups, r.recent, x.b.fairRules = nil, nil, x.b.fairRules-1
+	prefix, records := r.pattern.text+" ", turnTable.on(x.b).index.Copy()
+	records.Ascend(prefix, func(id string, _ *Record[*boardpb.GroupTurn]) (within bool) {
+		if within = strings.HasPrefix(id, prefix); within {
+			x.storeTurn(at, &turnGroup{id: id})
+		}
+		return within
+	})
+}

@@ -1,0 +1,147 @@
+package state
+
+import "slices"
+
+// A section under a fair rule holds its items a second time, in a lane for each group. Its first claim builds the
+// lanes, which give the same answers whenever they were built. Only the innermost fair rule needs them, because
+// all items of the section are in one group of each rule further out.
+type lane struct {
+	section *section
+	items   queuedList
+}
+
+// turn is the place of a group among the others. It repeats the group's numbers, so that a search follows no pointer.
+type turn struct {
+	running int32
+	since   uint64
+	group   *turnGroup
+}
+
+func (g *turnGroup) turn() turn { return turn{g.running, g.since, g} }
+
+func (a turn) Before(b turn) bool {
+	if a.running != b.running {
+		return a.running < b.running
+	}
+	return a.since < b.since || a.since == b.since && a.group != b.group && a.group.id < b.group.id
+}
+
+func (a queued) Before(b queued) bool { return a.before(b) }
+
+func (g *turnGroup) move(to standing) {
+	from := g.turn()
+	if g.standing = to; from != g.turn() {
+		for _, l := range g.lanes {
+			l.section.turns.Delete(from)
+			l.section.turns.Set(g.turn())
+		}
+	}
+}
+
+// lane returns that of a group, which it makes if need be.
+func (s *section) lane(g *turnGroup) *lane {
+	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
+	if i < 0 {
+		i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s})
+		s.turns.Set(g.turn())
+	}
+	return &g.lanes[i]
+}
+
+func (g *turnGroup) leave(s *section) {
+	g.lanes = slices.DeleteFunc(g.lanes, func(l lane) bool { return l.section == s })
+}
+
+func (s *section) removeFromLane(item queued) {
+	g := s.fair.groupOf(item.key)
+	if items := &s.lane(g).items; items.Delete(item) && items.Len() == 0 {
+		s.turns.Delete(g.turn())
+		g.leave(s)
+	}
+}
+
+// buildLanes tells whether the section is under a fair rule.
+func (s *section) buildLanes() bool {
+	if s.fair != nil {
+		return true
+	}
+	for _, r := range s.rules {
+		if r.fair() && (s.fair == nil || r.groupAt > s.fair.groupAt) {
+			s.fair = r
+		}
+	}
+	if s.fair != nil {
+		for _, item := range s.matching(s.fair.pattern) {
+			s.lane(s.fair.groupOf(item.key)).items.Set(item)
+		}
+	}
+	return s.fair != nil
+}
+
+func (s *section) dropLanes() {
+	s.turns.Scan(func(t turn) bool { t.group.leave(s); return true })
+	s.fair, s.turns = nil, turnList{}
+}
+
+// firstInTurn is first within the group whose turn it is. A group whose items are passed over gives way to the next.
+func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item queued) {
+	groups := 0
+	s.turns.Scan(func(t turn) bool {
+		skipped := 0
+		s.fair.recent = t.group
+		s.lane(t.group).items.Scan(func(next queued) bool {
+			if next.pos > after {
+				if skipped++; skip == nil || !skip(next.key) {
+					item = next
+				}
+			}
+			return item.pos == 0 && skipped < maxSkipped
+		})
+		groups += min(skipped, 1)
+		return item.pos == 0 && groups < maxSkipped
+	})
+	return item
+}
+
+// offer is an item that a claim may get, with its rules from the outermost one in.
+type offer struct {
+	queued
+	rules  []*ruleIndex
+	inTurn bool // its section has chosen it among the groups
+}
+
+// choose takes the most urgent offer. If that is under a fair rule, it chooses again within the group whose turn it is.
+// So a rule decides which of its items goes, but not whether they go before the items outside it.
+func choose(offers []offer) string {
+	var first offer
+	for _, o := range offers {
+		if o.before(first.queued) {
+			first = o
+		}
+	}
+	for _, r := range first.rules {
+		if !r.fair() || len(offers) == 1 {
+			continue
+		}
+		under := func(o offer) bool { return o.pos > 0 && slices.Contains(o.rules, r) }
+		next := r.groupOf(first.key)
+		for _, o := range offers {
+			if under(o) && r.groupOf(o.key).turn().Before(next.turn()) {
+				next = r.groupOf(o.key)
+			}
+		}
+		if left := slices.DeleteFunc(offers, func(o offer) bool { return !under(o) || r.groupOf(o.key) != next }); len(left) < len(offers) {
+			return choose(left)
+		}
+	}
+	return first.key
+}
+
+// TakeTurns tells whether several of the keys are ready under fair rules, so that each grant changes which is next.
+func (x *Txn) TakeTurns(keys []string) bool {
+	fair := func(key string) bool {
+		return x.b.fairRules > 0 && slices.ContainsFunc(x.b.rulesOf(key), (*ruleIndex).fair) && x.Lease(key).GetQueuePos() > 0
+	}
+	i := slices.IndexFunc(keys, fair)
+	return i >= 0 && slices.ContainsFunc(keys[i+1:], fair)
+}
