@@ -8,10 +8,11 @@ import (
 )
 
 // SetQueue changes the rule of a pattern: it pauses or resumes its items, limits how many run at once or start
-// within a time, or says that more of them are coming. The fields that op leaves out stay as they are.
+// within a time, gives them budgets or fair turns, or says that more of them are coming. What op leaves out stays as it is.
 // Result.Tally.Changed is 0 if the rule was like that already.
 //
-// The caller must be an orchestrator or an operator, and the cluster must be at feature level 3.
+// The caller must be an orchestrator or an operator, and the cluster must be at feature level 3, or 5 for budgets
+// and fair turns. Only an operator changes a budget that an operator has set.
 func (w writes) SetQueue(ctx context.Context, op *boardpb.QueueSet) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})
 }

@@ -169,7 +169,7 @@ func passes(res *boardpb.Result) bool {
 		return res.Field != boardpb.FieldFinished && !leaseinfo.PassedOver(res)
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		switch res.Field {
-		case "blocked", boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit:
+		case "blocked", boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit, boardpb.FieldBudget, boardpb.FieldBudgetReserved:
 			return true
 		case boardpb.FieldCancelled, boardpb.FieldAssigned:
 			return false

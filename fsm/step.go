@@ -80,12 +80,22 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	if c.Board == state.ClusterBoard {
 		return m.onCluster(c)
 	}
+	if c.WithReport != nil && m.state.HasBudgets(c.Board) { // the grants that the command causes must see what was spent
+		if counts := attempts.CountsOf(c.WithReport); len(counts.Attempts) > 0 {
+			m.report(c, counts)
+		}
+	}
 	r := m.onBoard(c)
 	if c.WithReport != nil {
-		m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: attempts.RiderOf(m.state, c)}})
+		m.report(c, attempts.RiderOf(m.state, c))
 	}
 	m.introduce(c, r)
 	return r
+}
+
+// report stores a report that came with a command.
+func (m *machine) report(c *boardpb.Command, o *boardpb.Report) {
+	m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: o}})
 }
 
 // deliver completes an answer for whoever waits for it, or returns nil if nobody does.

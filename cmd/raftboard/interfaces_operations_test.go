@@ -251,7 +251,7 @@ func protocolOperations() []string {
 // protocolOptions lists the fields of the queue's operations, apart from those that every interface needs.
 func protocolOptions() (names []string) {
 	basic := []string{"key", "value", "items", "pattern", "generation", "result", "reason"}
-	for _, op := range []protoreflect.Name{"enqueue", "claim", "claim_next", "complete", "fail", "release"} {
+	for _, op := range []protoreflect.Name{"enqueue", "claim", "claim_next", "complete", "fail", "release", "queue_set"} {
 		message := commandArms().ByName(op).Message()
 		fields := fieldNames(message.Fields())
 		if items := message.Fields().ByName("items"); items != nil {

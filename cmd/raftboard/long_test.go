@@ -125,6 +125,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/getting-started.md": ` complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
 		"docs/keys.md":            `set draft +version 4 .*posted claims/intro.*created board apollo`,
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
+		"docs/budgets.md":         `to usd=1`,
 		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
 		"docs/triggers.md":        `done 1 `,
 		"docs/pipelines.md":       `3 files`,

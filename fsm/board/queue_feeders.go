@@ -25,7 +25,7 @@ func CountFeeders(b *state.Board, postedBefore uint64, own string, fed ...state.
 				n.Parked++
 			case lineage.RootPos(l) >= postedBefore:
 				n.Later++
-			case l.State != held && b.HoldOn(l.Key).Why == boardpb.FieldPaused:
+			case l.State != held && b.HoldOn(l.Key).Stops():
 				n.Paused++
 			case finder.cause(l) != nil:
 				n.Stuck++

@@ -32,7 +32,8 @@ func describeHold(x *state.Txn, r *boardpb.Result, hold state.Hold) {
 }
 
 func isHeldBack(r *boardpb.Result) bool {
-	return r.Field == boardpb.FieldPaused || r.Field == boardpb.FieldRunningLimit || r.Field == boardpb.FieldRateLimit
+	return r.Field == boardpb.FieldPaused || r.Field == boardpb.FieldRunningLimit || r.Field == boardpb.FieldRateLimit ||
+		r.Field == boardpb.FieldBudget || r.Field == boardpb.FieldBudgetReserved
 }
 
 // describePassedOver adds to an answer without an item why the ready ones did not count, and whether more will come.
@@ -63,7 +64,9 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	r.Open = x.Command().GetClaimNext() != nil && x.IsOpen(p)
 	if spaces, _ := leasedSpaces(x.Schema(), p); isHeldBack(r) {
 		if hold := x.PatternHold(p, spaces, claimant(x)); hold.Why == r.Field {
-			r.Rule = hold.Rule.Pattern
+			if r.Rule = hold.Rule.Pattern; hold.Budget != nil {
+				describeHold(x, r, hold)
+			}
 		}
 	}
 }

@@ -114,7 +114,7 @@ func recallOutcome(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			r.Missing = blockers(x, x.Lease(r.Key), namedInText)
 		case boardpb.FieldAssigned:
 			r.Holder, r.Reason = k.Who, ""
-		case boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit:
+		case boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit, boardpb.FieldBudget, boardpb.FieldBudgetReserved:
 			r.Rule, r.Reason = x.HoldOn(r.Key).Rule.GetPattern(), ""
 		case fieldParked:
 			r.Attempts = parkedAfter(x, x.Lease(r.Key))

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/budgettext"
 )
 
 // constant: the operations of package steer. It decides for each item whether the caller may change it.
@@ -116,11 +117,22 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 	case r != nil:
 		return r
 	case o.Paused == nil && o.MaxRunning == nil && o.Rate == nil && o.Open == nil && !setsLevel5Rule(o):
-		return bad("rule", "name a change: paused, max_running, rate or open")
+		return bad("rule", "name a change: paused, max_running, rate, open, budget or fair")
 	case o.Rate.GetCount() > state.MaxRate:
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
 	case o.Rate.GetCount() > 0 && (o.Rate.PerMs < 1 || o.Rate.PerMs > state.MaxDelayMs):
 		return bad("rate", "per_ms is %d; give a window of 1 to %d (366 days)", o.Rate.PerMs, int64(state.MaxDelayMs))
+	case len(o.Budgets) > 2*boardpb.MaxBudgets: // one command can replace them all
+		return bad("budget", "%d budgets; a rule has at most %d", len(o.Budgets), boardpb.MaxBudgets)
+	}
+	for _, b := range o.Budgets {
+		why := state.CheckCount(&boardpb.Count{Name: b.GetName(), Value: b.GetLimit()})
+		if b.GetPerMs() < 0 || b.GetPerMs() > state.MaxDelayMs {
+			why = "a window is from 1 ms to 366 days long"
+		}
+		if why != "" {
+			return bad("budget", "%+q: %s; %s", clip(b.GetName()), why, budgettext.Example)
+		}
 	}
 	return checkText("reason", o.Reason, state.MaxText)
 }

@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/budgettext"
 )
 
 // The cases of refusals about steering, in Result.Field.
@@ -42,6 +43,10 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 			"post the rest when some of them have ended"
 	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == FieldRules:
 		return fmt.Sprintf("the board has %d queue rules, which is the limit", r.Limit), "lift one that is no longer needed; {queue-list} shows them"
+	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == boardpb.FieldBudget:
+		return fmt.Sprintf("%s would have %d budgets, and a rule has at most %d", r.Key, r.Got, r.Limit), "remove one; {queue-list} shows them"
+	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == boardpb.FieldBudget:
+		return "an operator set this budget of " + r.Key + ", so only an operator may change or remove it", "ask an operator"
 	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == fieldPoster:
 		return fmt.Sprintf("%s was posted by %s; only its poster, an orchestrator or an operator may change it", r.Key, r.Holder), "ask one of them"
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldCycle:
@@ -81,6 +86,10 @@ func explainKeptFrom(r *boardpb.Result) (message, hint string) {
 		return lead + queue + " has as many items running as its limit allows", "claim with a wait; {queue-list} shows the limit"
 	case boardpb.FieldRateLimit:
 		return lead + queue + " has reached its rate limit", "claim with a wait; {queue-list} shows the limit"
+	case boardpb.FieldBudget, boardpb.FieldBudgetReserved:
+		return lead + queue + " " + budgettext.HeldBack(r.Field), "claim with a wait, or have the budget raised; {queue-list} shows it"
+	case boardpb.FieldOtherBudget:
+		return "the batch ends here, because the other items have other budgets", "claim again in the next batch"
 	case boardpb.FieldFinished:
 		return "nothing to claim: the queue is finished, and all its items have ended", "stop waiting for work"
 	case boardpb.FieldCancelled:
@@ -135,6 +144,10 @@ func holdText(h state.Hold) string {
 		return fmt.Sprintf("%s runs at most %d items at a time", h.Rule.Pattern, h.Rule.MaxRunning)
 	case boardpb.FieldRateLimit:
 		return fmt.Sprintf("%s has reached its rate limit of %s", h.Rule.Pattern, RateText(h.Rule.Rate))
+	case boardpb.FieldBudget:
+		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget)
+	case boardpb.FieldBudgetReserved:
+		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget) + ", and keeps the rest for the items that run"
 	}
 	return h.Rule.Pattern + " is paused" + quoted(h.Rule.Reason)
 }

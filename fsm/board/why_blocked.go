@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/budgettext"
 )
 
 // whyBlocked says what an item waits for, and whether it waits in vain.
@@ -123,6 +124,8 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		row := WhyRow{What: "limited", Who: hold.Rule.Author, Since: hold.Rule.WallMs, About: holdText(hold), Wording: hint.New("{queue-list}")}
 		if hold.Why == boardpb.FieldPaused {
 			row.What, row.Wording = "paused", hint.New("{queue-resume $pattern}", hold.Rule.Pattern)
+		} else if hold.Stops() {
+			row.What, row.Wording = "paused", hint.New("{queue-budget $pattern $budget}", hold.Rule.Pattern, budgettext.Blank(hold.Budget.Budget))
 		} else if hold.Until > 0 {
 			row.EndsIn = max(1, hold.Until-b.T())
 		}

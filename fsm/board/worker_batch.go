@@ -50,6 +50,8 @@ type Steps struct {
 	joins    bool // of the current step
 	metRetry bool // a claim has found an item past its first attempt
 
+	newestKey, newestLoop string // of the last item that a claim_next was granted
+
 	granted int                     // bytes of the items in the answer so far
 	told    map[toldEnding]struct{} // endings in the answer so far
 	ownTold []*boardpb.Ended        // endings for the answer to the whole batch
@@ -141,13 +143,40 @@ func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 		return Run(x, &s.one)
 	}
 	if !s.joins || !s.metRetry {
-		r := Run(x, &s.one)
+		r := s.claim(x)
 		if s.metRetry = s.metRetry || grantsRetry(r); !s.joins || !s.metRetry {
 			return r
 		}
 		x.Discard()
 	}
 	return boardpb.RunsAlone(o.Pattern)
+}
+
+// claim keeps a step that joins a batch to the budgets of that batch.
+func (s *Steps) claim(x *state.Txn) (r *boardpb.Result) {
+	with := ""
+	if s.joins && x.RuleCount() > 0 && x.AtLevel(state.Level5) {
+		if with = s.newestKey; s.newestLoop != s.one.Loop { // the batch began with a claim that waited
+			with = newestItem(x, s.one.Loop)
+		}
+	}
+	x.InBatchWith(with, func() { r = Run(x, &s.one) })
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK {
+		s.newestKey, s.newestLoop = r.Key, s.one.Loop
+	} else if with != "" {
+		s.newestKey, s.newestLoop = with, s.one.Loop
+	}
+	return r
+}
+
+func newestItem(x *state.Txn, loop string) (newest string) {
+	var rev uint64
+	for _, key := range x.HeldItems(loop, state.MaxLeases) {
+		if l := x.Lease(key); l.Rev > rev {
+			newest, rev = key, l.Rev
+		}
+	}
+	return newest
 }
 
 // grantsRetry counts attempts as the clients do, so that both agree on which items run alone.

@@ -1,6 +1,8 @@
 package insight
 
 import (
+	"math"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -16,18 +18,18 @@ type ruleBound struct {
 // ruleBound takes the counts of the selection and the board time.
 func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound ruleBound) {
 	for _, r := range s.b.RuleStates() {
-		if !r.Paused && r.Rate == nil || !r.Matcher.Overlaps(s.pattern) {
+		if !r.Paused && r.Rate == nil && len(r.Budgets) == 0 || !r.Matcher.Overlaps(s.pattern) {
 			continue
 		}
 		grants := waiting(s.countUnder(r.Matcher, counts))
 		switch {
-		case r.Paused && (grants > 0 || r.Matcher.Covers(s.pattern)):
+		case r.Stops() && (grants > 0 || r.Matcher.Covers(s.pattern)):
 			return ruleBound{rule: r.Pattern, paused: true}
-		case r.Rate == nil || grants == 0:
+		case grants == 0:
 			continue
 		}
-		bound.usedUp = bound.usedUp || timeOfGrant(r.QueueRule, 1, nowT) > 0
-		if ms := timeOfGrant(r.QueueRule, grants, nowT); ms > bound.ms {
+		bound.usedUp = bound.usedUp || timeOfStart(r, 1, nowT) > 0
+		if ms := timeOfStart(r, grants, nowT); ms > bound.ms {
 			bound.rule, bound.ms = r.Pattern, ms
 		}
 	}
@@ -43,6 +45,22 @@ func (s selection) countUnder(rule state.Pattern, all *boardpb.NamespaceCounts) 
 		return countItems(s.b, rule)
 	}
 	return s.b.CountStatuses(max(s.prefix, rule.Prefix()), func(key string) bool { return rule.Match(key) && s.pattern.Match(key) })
+}
+
+// timeOfStart is how long the windows of a rule keep back the n-th grant from now, if jobs cost as much as recent ones.
+func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64) {
+	for _, s := range r.Budgets {
+		if s.Ended > 0 && !s.Stops() {
+			ms = max(ms, math.Floor(float64(n-1)*min(1, s.EndedCost/float64(s.Ended)/s.Budget.GetLimit()))*float64(s.Budget.PerMs))
+		}
+	}
+	if h := r.Hold(1, 0); h.Why == boardpb.FieldBudget {
+		ms += float64(max(0, h.Until-nowT))
+	}
+	if r.Rate != nil {
+		ms = max(ms, timeOfGrant(r.QueueRule, n, nowT))
+	}
+	return ms
 }
 
 // timeOfGrant is how long a rate keeps back the n-th grant from now. The window has Rate.Count places. The free ones

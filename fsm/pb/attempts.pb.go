@@ -683,7 +683,7 @@ func (x *AttemptLog) GetKeepsOutputTMs() int64 {
 }
 
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
-// It is kept as long as a log is, but not for a completed attempt that has sent its last report.
+// It has a record beside the log. A board keeps the newest 10,000 that completed, and as many others.
 type UnlistedAttempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`

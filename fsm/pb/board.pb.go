@@ -6420,6 +6420,7 @@ type WorkStep struct {
 	Op isWorkStep_Op `protobuf_oneof:"op"`
 	// With claim_next: the item is to run together with others, which a retried item must not. If the next item or
 	// one that an earlier claim_next got is past its first attempt, the answer is timeout with the field runs_alone.
+	// It gets only an item with the same budgets as its loop's newest one, or else timeout with the field other_budget.
 	Joins         bool `protobuf:"varint,6,opt,name=joins,proto3" json:"joins,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7545,7 +7546,7 @@ type QueueSet struct {
 	Reason     string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Feature level 5.
 	Fair          *bool          `protobuf:"varint,7,opt,name=fair,proto3,oneof" json:"fair,omitempty"`
-	Budgets       []*QueueBudget `protobuf:"bytes,8,rep,name=budgets,proto3" json:"budgets,omitempty"` // each sets or removes the one with its name and window; the others stay
+	Budgets       []*QueueBudget `protobuf:"bytes,8,rep,name=budgets,proto3" json:"budgets,omitempty"` // each sets or removes the one with its name and window; of two alike, the later counts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7900,11 +7901,12 @@ type Spending struct {
 	ByOperator  bool                   `protobuf:"varint,2,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"`      // an operator set it, so nobody else may change or remove it
 	SinceWallMs int64                  `protobuf:"varint,3,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when it was first set
 	Spent       []*Spent               `protobuf:"bytes,4,rep,name=spent,proto3" json:"spent,omitempty"`                                   // oldest first; without a window there is at most one
-	Unreported  uint64                 `protobuf:"varint,5,opt,name=unreported,proto3" json:"unreported,omitempty"`                        // items that were completed without this count
+	Unreported  uint64                 `protobuf:"varint,5,opt,name=unreported,proto3" json:"unreported,omitempty"`                        // jobs that completed without this count; a batch is one job
 	// These estimate what the running attempts will still spend.
 	RunningCost   float64 `protobuf:"fixed64,6,opt,name=running_cost,json=runningCost,proto3" json:"running_cost,omitempty"` // what they have reported
 	EndedCost     float64 `protobuf:"fixed64,7,opt,name=ended_cost,json=endedCost,proto3" json:"ended_cost,omitempty"`       // what recent attempts have reported that have ended
 	Ended         uint32  `protobuf:"varint,8,opt,name=ended,proto3" json:"ended,omitempty"`                                 // how many those are, without the ones that neither completed nor cost anything
+	LastEnding    string  `protobuf:"bytes,9,opt,name=last_ending,json=lastEnding,proto3" json:"last_ending,omitempty"`      // the loop and board time of the last of them, which the items of a batch share
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7993,6 +7995,13 @@ func (x *Spending) GetEnded() uint32 {
 		return x.Ended
 	}
 	return 0
+}
+
+func (x *Spending) GetLastEnding() string {
+	if x != nil {
+		return x.LastEnding
+	}
+	return ""
 }
 
 // Spent is the sum of rises that were reported close together. All count as reported at the time of the last one.
@@ -17943,7 +17952,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x01H\x00R\x05limit\x88\x01\x01\x12\x15\n" +
 	"\x06per_ms\x18\x03 \x01(\x03R\x05perMsB\b\n" +
-	"\x06_limit\"\xb1\x02\n" +
+	"\x06_limit\"\xd2\x02\n" +
 	"\bSpending\x127\n" +
 	"\x06budget\x18\x01 \x01(\v2\x1f.raftboard.board.v1.QueueBudgetR\x06budget\x12\x1f\n" +
 	"\vby_operator\x18\x02 \x01(\bR\n" +
@@ -17956,7 +17965,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\frunning_cost\x18\x06 \x01(\x01R\vrunningCost\x12\x1d\n" +
 	"\n" +
 	"ended_cost\x18\a \x01(\x01R\tendedCost\x12\x14\n" +
-	"\x05ended\x18\b \x01(\rR\x05ended\"F\n" +
+	"\x05ended\x18\b \x01(\rR\x05ended\x12\x1f\n" +
+	"\vlast_ending\x18\t \x01(\tR\n" +
+	"lastEnding\"F\n" +
 	"\x05Spent\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
 	"\x05units\x18\x02 \x01(\x04R\x05units\x12\x14\n" +

@@ -6,6 +6,7 @@ import "math"
 const (
 	FieldBudget         = "budget"          // it is spent
 	FieldBudgetReserved = "budget_reserved" // the running items are expected to spend the rest
+	FieldOtherBudget    = "other_budget"    // a claim with WorkStep.Joins found only items with other budgets than its batch
 )
 
 // MaxBudgets is how many budgets a queue rule can have.
@@ -38,3 +39,16 @@ func (s *Spending) Reserved(running int) float64 {
 func (s *Spending) Stops() bool {
 	return s.IsSpent() && (s.GetBudget().GetPerMs() == 0 || s.Budget.GetLimit() == 0)
 }
+
+// StoppingBudget is a budget that stops the rule's grants until somebody raises it, or nil.
+func (r *QueueRule) StoppingBudget() *Spending {
+	for _, s := range r.GetBudgets() {
+		if s.Stops() {
+			return s
+		}
+	}
+	return nil
+}
+
+// Stops tells whether the rule grants nothing until somebody changes it, because of a pause or a budget.
+func (r *QueueRule) Stops() bool { return r.GetPaused() || r.StoppingBudget() != nil }

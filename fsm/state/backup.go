@@ -97,6 +97,9 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 		r.GetTrigger().GetEvent() == onStalled {
 		return nil, nil
 	}
+	if r = withoutBudgets(b.level5, r); r == nil {
+		return nil, nil
+	}
 	if r = without(b.level5, r); b.level >= Level4 {
 		return r, nil
 	}

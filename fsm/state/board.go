@@ -72,6 +72,7 @@ type board struct {
 	statuses      statusIndex
 	rules         patternMap[*ruleIndex]
 	fairRules     int    // how many of them are fair
+	budgets       int    // how many they have in all
 	ruledKey      string // whose rules were asked for last: a grant asks several times
 	ruledBy       []*ruleIndex
 	triggers      triggerIndex

@@ -146,7 +146,7 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	if !l.Posted || isPeer || lineage.RootPos(l) >= max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) {
 		return false
 	}
-	canRun := isHeld(l) || l.Pending() && s.x.HoldOn(key).Why != boardpb.FieldPaused && !s.waitsInVain(obstacle{name: key})
+	canRun := isHeld(l) || l.Pending() && !s.x.HoldOn(key).Stops() && !s.waitsInVain(obstacle{name: key})
 	if !canRun {
 		s.passedOver++
 	}

@@ -146,7 +146,7 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 
 // offers adds the items behind a position among which the next claim of a principal chooses.
 func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint64, skip func(key string) bool) []offer {
-	if q.plain.size > 0 {
+	if q.plain.size > 0 && x.fitsBatch(nil) {
 		offers = append(offers, offer{queued: q.plain.first(after, skip)})
 	}
 	q.sectionsFor(principal, func(s *section) {
@@ -163,6 +163,9 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 
 // hold is what keeps a principal from the ready items of a queue in which first found none.
 func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
+	if q.plain.size > 0 {
+		h = x.holdOf(nil, 1, 1)
+	}
 	q.sectionsFor(principal, func(s *section) {
 		if h.Why == "" {
 			h = x.holdOf(s.rules, 1, 1)

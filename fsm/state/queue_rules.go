@@ -110,6 +110,7 @@ func (b *board) addRule(pattern string) *ruleIndex {
 // indexRules begins a recount, which then counts each lease for its rules.
 func (b *board) indexRules() {
 	b.rules, b.fairRules = patternMap[*ruleIndex]{}, 0
+	b.budgets = tableMemory(b, ruleTable, func(r *boardpb.QueueRule) int { return len(r.Budgets) })
 	ruleTable.on(b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		if _, why := ParsePattern(pattern); why == "" { // a forged file is refused later
 			if r := b.addRule(pattern); rec.newest().Fair {
@@ -143,6 +144,7 @@ func (x *Txn) commitRules(at uint64) {
 	for _, ch := range ruleTable.staged(x).list {
 		old, existed := ruleTable.on(b).get(ch.key)
 		x.s.followRate(b, old, ch.v)
+		b.budgets += len(ch.v.GetBudgets()) - len(old.GetBudgets())
 		if existed != ch.drop && old.GetFair() == ch.v.GetFair() {
 			continue
 		}
@@ -178,10 +180,11 @@ func loadRule(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	return sum
 }
 
-// rules gives a fork the newest rules, as it gets the newest settings. It has granted nothing yet.
+// rules gives a fork the newest rules, as it gets the newest settings. It has granted nothing yet, but what
+// was spent stays spent.
 func (f *forking) rules() {
 	ruleTable.walk(f.then, func(r *boardpb.QueueRule) bool {
-		r = CloneRule(r)
+		r = withBudgets(r, func(s *boardpb.Spending) { s.RunningCost = 0 })
 		r.Grants = nil
 		return f.carry("queue_rule", r, 0)
 	})
@@ -193,7 +196,8 @@ func (s *soundness) rules() {
 		r := rec.newest()
 		_, why := ParsePattern(pattern)
 		rate := r.Rate == nil && len(r.Grants) == 0 || r.Rate.GetCount() > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
-		return s.must(why == "" && rate && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) }),
+		budgets := len(r.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Budgets, isUnsoundBudget)
+		return s.must(why == "" && rate && budgets && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) }),
 			"the queue rule of %q is not valid", pattern)
 	})
 }
@@ -213,11 +217,15 @@ func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	if index := x.b.rules.get(p); index != nil {
 		x.touchRule(index)
 	}
-	if r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing || r.Fair || len(r.Budgets) > 0 {
+	if saysSomething(r) {
 		ruleTable.put(x, r.Pattern, r, false)
 	} else if x.Rule(r.Pattern) != nil {
 		ruleTable.put(x, r.Pattern, nil, true)
 	}
+}
+
+func saysSomething(r *boardpb.QueueRule) bool {
+	return r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing || r.Fair || len(r.Budgets) > 0
 }
 
 // AddsRule tells whether this Txn makes a rule, which governs grants only from the next commit on.

@@ -17,27 +17,36 @@ type RuleState struct {
 
 // Hold says that a rule allows no grant now. Its zero value allows one.
 type Hold struct {
-	Why   string // boardpb.FieldPaused, FieldRunningLimit or FieldRateLimit
-	Rule  *boardpb.QueueRule
-	Until int64 // the board time at which a rate allows more grants
+	Why    string // boardpb.FieldPaused, FieldRunningLimit, FieldRateLimit, or a field of budgets
+	Rule   *boardpb.QueueRule
+	Until  int64             // the board time at which a window allows more grants
+	Budget *boardpb.Spending // the one that is spent or reserved
 }
 
 // Hold is the one place that decides whether a rule allows so many grants, which add so many leases.
-func (r RuleState) Hold(grants, leases int) Hold {
+func (r RuleState) Hold(grants, leases int) (h Hold) {
 	switch {
 	case r.GetPaused():
 		return Hold{Why: boardpb.FieldPaused, Rule: r.QueueRule}
 	case r.GetMaxRunning() > 0 && leases > 0 && r.Running+leases > int(r.MaxRunning):
-		return Hold{Why: boardpb.FieldRunningLimit, Rule: r.QueueRule}
+		h = Hold{Why: boardpb.FieldRunningLimit, Rule: r.QueueRule}
 	case r.GetRate() != nil && int(r.RecentGrants())+grants > int(r.Rate.Count):
-		return Hold{Why: boardpb.FieldRateLimit, Rule: r.QueueRule, Until: oldestGrantEnd(r.QueueRule)}
+		h = Hold{Why: boardpb.FieldRateLimit, Rule: r.QueueRule, Until: oldestGrantEnd(r.QueueRule)}
 	}
-	return Hold{}
+	for _, s := range r.GetBudgets() {
+		h = h.or(r.budgetHold(s, leases))
+	}
+	return h
 }
 
-// or prefers a pause, which does not end by itself.
+// Stops tells whether the hold lasts until somebody changes the rule.
+func (h Hold) Stops() bool {
+	return h.Why == boardpb.FieldPaused || h.Why == boardpb.FieldBudget && h.Until == 0
+}
+
+// or prefers what does not end by itself, and then the budget that stays spent for longest.
 func (h Hold) or(other Hold) Hold {
-	if h.Why == "" || h.Why != boardpb.FieldPaused && other.Why == boardpb.FieldPaused {
+	if h.Why == "" || !h.Stops() && (other.Stops() || other.Why == boardpb.FieldBudget && other.Until > h.Until) {
 		return other
 	}
 	return h
@@ -57,6 +66,9 @@ func (x *Txn) ruleState(r *ruleIndex) RuleState {
 }
 
 func (x *Txn) holdOf(rules []*ruleIndex, grants, leases int) (h Hold) {
+	if !x.fitsBatch(rules) {
+		h.Why = boardpb.FieldOtherBudget
+	}
 	for _, r := range rules {
 		h = h.or(x.ruleState(r).Hold(grants, leases))
 	}
@@ -116,11 +128,13 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 	return eased
 }
 
-// AsIfFull runs f as if the rules with these patterns, which this Txn has eased, had reached their running limits.
+// AsIfFull runs f as if the rules with these patterns, which this Txn has eased, had reached their running limits,
+// and had reserved the rest of their budgets.
 func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
 	fill := func(sign int) {
 		for _, p := range patterns {
-			x.b.rules.get(p).staged.running += sign * int(x.Rule(p.text).GetMaxRunning())
+			r := x.Rule(p.text)
+			x.b.rules.get(p).staged.running += sign * (int(r.GetMaxRunning()) + MaxRate*min(1, len(r.GetBudgets())))
 		}
 	}
 	fill(+1)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
@@ -8,7 +9,7 @@ import (
 
 // A rate is a sliding window. Its rule records the grants of the window, so a new leader knows them. To keep that
 // record small, the window has rateSlots slots, and all grants of a slot count as made with its last one.
-// That can only delay a grant, by one slot at most.
+// That can only delay a grant, by one slot at most. The window of a budget works in the same way.
 const rateSlots = 32
 
 // oldestGrantEnd is when the oldest grants of a rule stop counting, or 0 if it has none.
@@ -37,16 +38,35 @@ func (x *Txn) CountGrant(key string) {
 	}
 }
 
-// SlideWindow forgets the grants of a rule that no longer count against its rate.
-func (x *Txn) SlideWindow(pattern string) {
-	r := x.Rule(pattern)
-	if len(r.GetGrants()) == 0 || x.T() < oldestGrantEnd(r) {
-		return
+// nextSlide is when the oldest part of any window of a rule stops counting, or 0 if they are all empty.
+func nextSlide(r *boardpb.QueueRule) int64 {
+	t := oldestGrantEnd(r)
+	for _, s := range r.GetBudgets() {
+		if per := s.Budget.GetPerMs(); per > 0 && len(s.Spent) > 0 && (t == 0 || s.Spent[0].TMs+per < t) {
+			t = s.Spent[0].TMs + per
+		}
 	}
-	for r = CloneRule(r); len(r.Grants) > 0 && x.T() >= oldestGrantEnd(r); {
+	return t
+}
+
+// slidTo copies a rule without the grants and the spending that no longer count at a board time.
+func slidTo(r *boardpb.QueueRule, t int64) *boardpb.QueueRule {
+	r = withBudgets(r, func(s *boardpb.Spending) {
+		for per := s.Budget.GetPerMs(); per > 0 && len(s.Spent) > 0 && t >= s.Spent[0].TMs+per; {
+			s.Spent = s.Spent[1:]
+		}
+	})
+	for len(r.Grants) > 0 && t >= oldestGrantEnd(r) {
 		r.Grants = r.Grants[1:]
 	}
-	x.PutRule(r)
+	return r
+}
+
+// SlideWindow forgets what no longer counts against the rate and the budgets of a rule.
+func (x *Txn) SlideWindow(pattern string) {
+	if r := x.Rule(pattern); nextSlide(r) != 0 && x.T() >= nextSlide(r) {
+		x.PutRule(slidTo(r, x.T()))
+	}
 }
 
 // SlideWindows does that for all rules, so that a claim need not wait behind other deadlines.
@@ -60,28 +80,26 @@ func (x *Txn) SlideWindows() {
 // ForgetGrants empties the windows of a board that closes, so that time no longer changes it.
 func (x *Txn) ForgetGrants() {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
-		if r := x.Rule(pattern); len(r.GetGrants()) > 0 {
-			r = CloneRule(r)
-			r.Grants = nil
-			x.PutRule(r)
+		if r := x.Rule(pattern); nextSlide(r) != 0 {
+			x.PutRule(slidTo(r, math.MaxInt64))
 		}
 		return true
 	})
 }
 
-// followRate moves the deadline of a rule's oldest grants. Nobody renews it, so no grace delays it.
+// followRate moves the deadline of a rule's windows. Nobody renews it, so no grace delays it.
 func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
-	if t := oldestGrantEnd(old); t > 0 {
+	if t := nextSlide(old); t > 0 {
 		d := Deadline{t, b.name, DeadlineRate, old.Pattern}
 		s.deadlines.Delete(d)
 		s.delays.Delete(d)
 		s.usedUpRates.Delete(d)
 	}
-	if t := oldestGrantEnd(r); t > 0 {
+	if t := nextSlide(r); t > 0 {
 		d := Deadline{t, b.name, DeadlineRate, r.Pattern}
 		s.deadlines.Set(d)
 		s.delays.Set(d)
-		if r.RecentGrants() >= r.Rate.GetCount() {
+		if r.RecentGrants() >= r.Rate.GetCount() || len(r.Budgets) > 0 {
 			s.usedUpRates.Set(d)
 		}
 	}
@@ -94,7 +112,7 @@ func (v *View) RateDeadline() int64 { return v.rateDeadline }
 // anyRateUsedUp tells whether time alone will let claims through.
 func (x *Txn) anyRateUsedUp() (found bool) {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
-		found = RuleState{QueueRule: x.Rule(pattern)}.Hold(1, 0).Why == boardpb.FieldRateLimit
+		found = RuleState{QueueRule: x.Rule(pattern)}.Hold(1, 0).Until > 0
 		return !found
 	})
 	return found

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"slices"
-
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -47,8 +45,13 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)
 	case *boardpb.SnapshotRecord_QueueRule:
-		rule := proto.CloneOf(v.QueueRule)
-		rule.Grants = slices.DeleteFunc(rule.Grants, func(g *boardpb.Grants) bool { return g.TMs+c.by+rule.Rate.GetPerMs() <= c.now })
+		rule := proto.CloneOf(slidTo(v.QueueRule, c.now-c.by))
+		for _, s := range rule.Budgets {
+			s.RunningCost = 0 // a restore ends all leases
+			for _, part := range s.Spent {
+				part.TMs = c.past(part.TMs)
+			}
+		}
 		for _, g := range rule.Grants {
 			g.TMs = c.past(g.TMs)
 		}

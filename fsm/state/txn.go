@@ -42,6 +42,7 @@ type Txn struct {
 	settling bool // it advances follow-ups
 
 	rechecked bool     // see RecheckFeeders
+	batchWith string   // see InBatchWith
 	newlyOwed []string // the prefixes of the triggers that owed no item before
 
 	attaches      bool   // it has written a version with files
@@ -295,6 +296,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 		x.s.attempts.leave() // its attempt may be from AddPrevious, and answers and later states will keep it now
 	}
 	x.notePosting(old, l)
+	x.endSpending(old, l)
 	x.forgetAttempts(old, l)
 	x.countReplacedLists(old, l)
 	x.updateLineage(old, l)

@@ -20,7 +20,13 @@ const (
 var logTable = new(plainTable[*boardpb.AttemptLog]) // constant: by key and generation
 
 func logID(key string, generation uint64) string { return key + "\x00" + numberKey(generation) }
-func idOfLog(v *boardpb.AttemptLog) string       { return logID(v.Key, v.Generation) }
+
+func idOfLog(v *boardpb.AttemptLog) string {
+	if v.Unlisted != nil {
+		return logID(v.Key, v.Generation) + unlistedSuffix
+	}
+	return logID(v.Key, v.Generation)
+}
 
 func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 	e.start('a', board)
@@ -30,13 +36,18 @@ func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 
 // logIndex is derived from a board's logs.
 type logIndex struct {
-	memory int
-	byAge  stringMap // to their ids
+	memory   int
+	byAge    stringMap // to their ids
+	unlisted unlistedIndex
 }
 
 // follow adds a log, or with sign -1 takes it out. Those of running attempts go last, because the oldest of them hangs.
 func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 	if v.GetKey() == "" {
+		return
+	}
+	if v.Unlisted != nil {
+		in.unlisted.follow(v, sign)
 		return
 	}
 	bytes := 4*len(v.Key) + len(v.SharesKey) + len(v.Progress) + len(v.Process.GetPattern())
@@ -69,6 +80,8 @@ func (x *Txn) commitLogs(at uint64) {
 		x.b.logs.follow(old, -1)
 		x.b.logs.follow(ch.v, +1)
 	}
+	x.trimUnlisted(&x.b.logs.unlisted.completed)
+	x.trimUnlisted(&x.b.logs.unlisted.others)
 	commitPlain(x, at, logTable, (*encoder).attemptLog)
 }
 
@@ -144,6 +157,7 @@ func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
 		return
 	}
+	x.keepUnlisted(old, l, replaced && !isHeld(l))
 	if replaced && !isHeld(l) && x.ItemCounts(old.Key) != nil {
 		countsTable.put(x, old.Key, nil, true)
 	}
@@ -164,6 +178,7 @@ func listsAttempt(l *boardpb.Lease, generation uint64) bool {
 func (s *soundness) logs() {
 	logTable.on(s.b).scan(func(_ string, r *Record[*boardpb.AttemptLog]) bool {
 		v := r.newest()
+		s.must(!slices.ContainsFunc(v.Unlisted.GetCounts(), func(c *boardpb.Count) bool { return CheckCount(c) != "" }), "the counts of %q are not valid", v.Key)
 		ends := map[bool]uint64{}
 		for _, piece := range v.Output {
 			s.must(piece.Offset >= ends[piece.Stdout] && piece.Offset < most, "the log of %q is not in order", v.Key)

@@ -20,7 +20,11 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		old = &boardpb.QueueRule{Pattern: op.Pattern}
 	}
 	rule := state.CloneRule(old)
-	changes := applyChanges(rule, op)
+	budgets, refusal := setBudgets(x, rule, op.Budgets)
+	if refusal != nil {
+		return refusal
+	}
+	changes := append(applyChanges(rule, op), budgets...)
 	if len(changes) > 0 {
 		if x.Rule(op.Pattern) == nil && x.RuleCount() >= state.MaxRules {
 			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: op.Pattern, Field: board.FieldRules, Got: uint64(x.RuleCount()), Limit: state.MaxRules}
@@ -28,7 +32,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
 		}
-		if x.PutRule(rule); old.Paused != rule.Paused || old.Open != rule.Open {
+		if x.PutRule(rule); old.Stops() != rule.Stops() || old.Open != rule.Open {
 			x.RecheckFeeders()
 		}
 	}

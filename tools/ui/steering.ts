@@ -132,6 +132,24 @@ export function steeringTests() {
     assert.equal((await rule()).paused, false);
   });
 
+  test("a spent budget needs a person, who raises it", async (t) => {
+    const board = await newBoard("budgets");
+    await board.post(["a", "b"]);
+    await board.call("queues", { pattern: "claims/*", budget: "usd=2,tokens=900/m" });
+    await board.finish("a", "scout", "complete", { result: 1, report: { counts: { usd: 2.5 } } });
+    const page = await open(t, "budgets/now");
+    await see(page, "spent 2.5 of usd=2");
+    await see(page, "1 job reported no tokens");
+    await audit(page, "budget");
+    await fill(page, "Limit claims/*", { budget: "lots" });
+    await refused(page, "is not a budget");
+    await page.fill("[name=budget]", "usd=9");
+    await page.getByLabel("Fair").check();
+    await confirm(page, "Nothing is stalled");
+    const [{ fair, budgets }] = (await board.call("queues")).rules;
+    assert.deepEqual([fair, budgets.length, budgets[0].limit, budgets[0].spent], [true, 1, 9, 2.5]);
+  });
+
   test("failures are grouped and retried by reason, and lists show inputs, results and errors", async (t) => {
     const board = await newBoard("reasons");
     await board.post(numbered("job", 6));

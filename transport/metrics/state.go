@@ -190,8 +190,8 @@ func totalsOf(b *fsmstate.Board) totals {
 		t.cancelled += n.GetCancelled()
 	}
 	for _, r := range b.RuleStates() {
-		t.paused += uint64(oneIf(r.Paused))
-		t.limited += uint64(oneIf(r.MaxRunning > 0 || r.Rate.GetCount() > 0))
+		t.paused += uint64(oneIf(r.Stops()))
+		t.limited += uint64(oneIf(r.MaxRunning > 0 || r.Rate.GetCount() > 0 || len(r.Budgets) > 0))
 		t.open += uint64(oneIf(r.Open))
 	}
 	b.Loops(func(_ string, l *boardpb.Loop) bool {

@@ -6337,7 +6337,7 @@ type LeaseRow struct {
 	Status           pb.ItemStatus          `protobuf:"varint,6,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
 	FreeInMs         int64                  `protobuf:"varint,7,opt,name=free_in_ms,json=freeInMs,proto3" json:"free_in_ms,omitempty"` // until its delay ends
 	BlockedBy        []string               `protobuf:"bytes,8,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // the first three items that it still needs
-	HeldBack         string                 `protobuf:"bytes,9,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`    // of a ready item: paused, running_limit or rate_limit, if a rule allows no grant now
+	HeldBack         string                 `protobuf:"bytes,9,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`    // of a ready item: as RuleRow.holds_back, if a rule allows no grant now
 	Rule             string                 `protobuf:"bytes,10,opt,name=rule,proto3" json:"rule,omitempty"`                           // the pattern of that rule
 	Running          *AttemptRow            `protobuf:"bytes,11,opt,name=running,proto3" json:"running,omitempty"`                     // of a held item whose holder has named its process or reported something
 	Landing          *Landing               `protobuf:"bytes,12,opt,name=landing,proto3" json:"landing,omitempty"`                     // under work --git

@@ -90,7 +90,7 @@ var rules = []rule{
 		tool: "Use a path instead of an id, leave out stay, and " + again},
 
 	// A batch has ended, although more items may be ready.
-	{after: "timeout", when: field(boardpb.FieldRunsAlone, boardpb.FieldAnswerFull), step: "other_work"},
+	{after: "timeout", when: field(boardpb.FieldRunsAlone, boardpb.FieldOtherBudget, boardpb.FieldAnswerFull), step: "other_work"},
 
 	// Steered items and queues. The board's own hints name the commands and routes.
 	{after: lostLease, when: func(r refusal) bool { return r.Status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, step: "other_work",
@@ -99,7 +99,9 @@ var rules = []rule{
 	{after: "not_ready", when: field(boardpb.FieldCancelled, boardpb.FieldAssigned), step: "other_work"},
 	{after: "not_ready timeout", when: field(boardpb.FieldPaused), step: "wait",
 		tool: "An orchestrator or an operator ends the pause. To wait for that, " + again + " with wait"},
-	{after: "not_ready timeout", when: field(boardpb.FieldRunningLimit, boardpb.FieldRateLimit), step: "wait",
+	{after: "not_ready timeout", when: field(boardpb.FieldBudget), step: "wait",
+		tool: "Tell your user, who can raise the budget. To wait until it allows more, " + again + " with wait"},
+	{after: "not_ready timeout", when: field(boardpb.FieldRunningLimit, boardpb.FieldRateLimit, boardpb.FieldBudgetReserved), step: "wait",
 		tool: "To wait for your turn, " + again + " with wait"},
 	{after: "timeout", when: func(r refusal) bool { return r.Open && r.Namespace == "" }, step: "wait",
 		tool: "More work is coming, because the queue is open. To keep waiting, " + again + " with wait"},

@@ -3,6 +3,7 @@ package jsonform
 import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/budgettext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -42,6 +43,13 @@ func Rule(row *wirepb.RuleRow) Object {
 	if rate := r.GetRate(); rate.GetCount() > 0 {
 		o.Add("rate", Obj("count", rate.Count, "per_ms", rate.PerMs))
 	}
+	o.AddSet("fair", r.GetFair())
+	o.AddSet("budgets", Each(r.GetBudgets(), func(s *boardpb.Spending) Object {
+		b := Obj("text", budgettext.Format(s.Budget), "name", s.Budget.Name, "limit", s.Budget.GetLimit())
+		b.AddSet("per_ms", s.Budget.PerMs)
+		return append(b, Obj("spent", s.Sum(), "reserved", s.Reserved(int(row.Running)), "stops", s.Stops(), "unreported", s.Unreported,
+			"by_operator", s.ByOperator, "since", Time(s.SinceWallMs))...)
+	}))
 	o.Add("open", r.GetOpen())
 	o.Add("running", row.GetRunning())
 	o.AddSet("recent_grants", row.GetRecentGrants())

@@ -16,7 +16,10 @@ import (
 // Store takes a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
 func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	l := x.Lease(o.Key)
-	p := Find(l, o.Generation)
+	p, unlisted := Find(l, o.Generation), x.UnlistedAttempt(o.Key, o.Generation)
+	if unlisted != nil && len(o.Counts) > 0 && unlisted.Unlisted.Owner == state.Principal(x.Command().Actor) {
+		return storeUnlisted(x, proto.CloneOf(unlisted), o.Counts)
+	}
 	switch {
 	case p == nil:
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Message: fmt.Sprintf("%s lists no attempt with generation %d", o.Key, o.Generation),
@@ -41,7 +44,7 @@ func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	}
 	log.Last, log.Rejected = log.Last || o.Last, log.Rejected || o.Rejected
 	x.PutAttemptLog(log)
-	return storeCounts(x, l, o)
+	return storeCounts(x, l, p, o)
 }
 
 // Find returns the attempt of a generation if the lease lists it, or nil.
@@ -81,7 +84,7 @@ func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) 
 	}
 }
 
-func storeCounts(x *state.Txn, l *boardpb.Lease, o *boardpb.AttemptReport) *boardpb.Result {
+func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb.AttemptReport) *boardpb.Result {
 	if len(o.Counts) == 0 {
 		return nil
 	}
@@ -93,9 +96,7 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, o *boardpb.AttemptReport) *boar
 		}
 	}
 	if len(item.Names) > boardpb.MaxCountNames {
-		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Got: uint64(len(item.Names)), Limit: boardpb.MaxCountNames,
-			Message: fmt.Sprintf("counts: %s would have %d names, and an item has at most %d", o.Key, len(item.Names), boardpb.MaxCountNames),
-			Hint:    "use the names that it has: " + strings.Join(old.GetNames(), ", ")}
+		return tooManyNames(o.Key, len(item.Names), "use the names that it has: "+strings.Join(old.GetNames(), ", "))
 	}
 	for _, a := range old.GetAttempts() {
 		values := valuesOf(item, Find(l, a.Generation).GetGeneration())
@@ -105,10 +106,42 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, o *boardpb.AttemptReport) *boar
 	}
 	values := valuesOf(item, o.Generation)
 	for _, c := range o.Counts {
-		values[slices.Index(item.Names, c.Name)] = c.Value
+		i := slices.Index(item.Names, c.Name)
+		values[i] = x.Spend(o.Key, p, c, values[i], i >= len(old.GetNames()) && values[i] == 0)
 	}
 	x.PutItemCounts(item)
 	return nil
+}
+
+// storeUnlisted takes the counts of an attempt that only the budgets still care about.
+func storeUnlisted(x *state.Txn, log *boardpb.AttemptLog, counts []*boardpb.Count) *boardpb.Result {
+	a, p := log.Unlisted, &boardpb.Previous{EndedBy: boardpb.EndedBy_ENDED_BY_FAILED, EndedWallMs: log.WallMs}
+	if a.Completed {
+		p.EndedBy = boardpb.EndedBy_ENDED_BY_COMPLETED
+	}
+	known := len(a.Counts)
+	index := func(name string) int {
+		return slices.IndexFunc(a.Counts, func(c *boardpb.Count) bool { return c.Name == name })
+	}
+	for _, c := range counts {
+		if index(c.Name) < 0 {
+			a.Counts = append(a.Counts, &boardpb.Count{Name: c.Name})
+		}
+	}
+	if len(a.Counts) > boardpb.MaxCountNames {
+		return tooManyNames(log.Key, len(a.Counts), "use the names that it had")
+	}
+	for _, c := range counts {
+		i := index(c.Name)
+		a.Counts[i].Value = x.Spend(log.Key, p, c, a.Counts[i].Value, i >= known && a.Counts[i].Value == 0)
+	}
+	x.PutAttemptLog(log)
+	return nil
+}
+
+func tooManyNames(key string, n int, hint string) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Got: uint64(n), Limit: boardpb.MaxCountNames,
+		Message: fmt.Sprintf("counts: %s would have %d names, and an item has at most %d", key, n, boardpb.MaxCountNames), Hint: hint}
 }
 
 // valuesOf returns the counts of a generation, which it adds if need be.
@@ -133,4 +166,15 @@ func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
 		}
 	}
 	return rider
+}
+
+// CountsOf is a report without all but its counts.
+func CountsOf(report *boardpb.Report) *boardpb.Report {
+	counts := new(boardpb.Report)
+	for _, a := range report.Attempts {
+		if len(a.GetCounts()) > 0 {
+			counts.Attempts = append(counts.Attempts, &boardpb.AttemptReport{Key: a.Key, Generation: a.Generation, Counts: a.Counts})
+		}
+	}
+	return counts
 }

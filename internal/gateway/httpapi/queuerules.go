@@ -3,6 +3,7 @@ package httpapi
 import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/network/inprocess"
 )
@@ -23,10 +24,18 @@ func setRule(q *request, in *struct {
 		Count uint32 `json:"count" required:"true" doc:"0 removes the limit."`
 		Per   int64  `json:"per_ms"`
 	} `json:"rate" doc:"At most count grants within any per_ms."`
-	Open   *bool  `json:"open" doc:"More items are coming, so workers keep waiting. false finishes the queue."`
-	Reason string `json:"reason" doc:"Why the rule is changed."`
+	Budget *string `json:"budget" doc:"Grant nothing once jobs have reported so much of a count, as in usd=50,tokens=90000/m. Other budgets stay, and usd=none removes one."`
+	Fair   *bool   `json:"fair" doc:"Groups take turns. A group is the first key segment after the pattern's fixed prefix."`
+	Open   *bool   `json:"open" doc:"More items are coming, so workers keep waiting. false finishes the queue."`
+	Reason string  `json:"reason" doc:"Why the rule is changed."`
 }) (jsonform.Object, error) {
-	op := &boardpb.QueueSet{Pattern: in.Pattern, Paused: in.Paused, MaxRunning: in.MaxRunning, Open: in.Open, Reason: in.Reason}
+	op := &boardpb.QueueSet{Pattern: in.Pattern, Paused: in.Paused, MaxRunning: in.MaxRunning, Open: in.Open, Fair: in.Fair, Reason: in.Reason}
+	if in.Budget != nil {
+		var err error
+		if op.Budgets, err = budgettext.Parse(*in.Budget); err != nil {
+			return nil, badRequest("budget", err.Error(), "put commas between several budgets")
+		}
+	}
 	if in.Rate != nil {
 		op.Rate = &boardpb.Rate{Count: in.Rate.Count, PerMs: in.Rate.Per}
 	}

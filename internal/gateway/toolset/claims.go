@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/fence"
@@ -138,10 +139,15 @@ func describeRules(rows []*wirepb.RuleRow) (out lines) {
 const listedRules = 10
 
 func heldBack(pattern, why string) string {
-	if why == "paused" {
-		return "the queue " + pattern + " is paused"
+	return "the queue " + pattern + " " + budgettext.HeldBack(why)
+}
+
+// warnOfBudget names a spent budget. No tool raises one, because it is there to limit the agents.
+func warnOfBudget(rule *boardpb.QueueRule) (out lines) {
+	if s := rule.StoppingBudget(); s != nil {
+		out.add("The queue %s has %s, so its items do not start. Ask your user to raise that budget.", rule.Pattern, budgettext.Spent(s))
 	}
-	return "the queue " + pattern + " is at its " + strings.ReplaceAll(why, "_", " ")
+	return out
 }
 
 // The items of one status get statusBytes of an answer. That includes the line with the lease of each held item,

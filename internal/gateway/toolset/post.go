@@ -104,8 +104,10 @@ func (a *Agent) warnOfPauses(ctx context.Context, items []*boardpb.Item) (out li
 	var paused []string
 	for _, row := range rules.GetRules() {
 		pattern := row.GetRule().GetPattern()
-		if row.GetRule().GetPaused() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keyset.Match(pattern, item.Key) }) {
-			paused = append(paused, pattern)
+		if row.GetRule().Stops() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keyset.Match(pattern, item.Key) }) {
+			if out = append(out, warnOfBudget(row.Rule)...); row.Rule.Paused {
+				paused = append(paused, pattern)
+			}
 		}
 	}
 	if len(paused) > 0 {

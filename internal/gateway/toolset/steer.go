@@ -251,6 +251,7 @@ func steerQueue(ctx context.Context, a *Agent, in steerInput) (*client.Observati
 		rules, _, _ := a.board().Rules(ctx, op.Pattern, client.ReadOptions{}) // the change stands without them
 		var others []string
 		for _, row := range rules.GetRules() {
+			out = append(out, warnOfBudget(row.Rule)...)
 			if in.Action == "finish" && row.Rule.Open || in.Action == "resume" && row.Rule.Paused {
 				others = append(others, row.Rule.Pattern)
 			}

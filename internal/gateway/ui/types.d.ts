@@ -17,12 +17,15 @@ type Invitation = { id: string; string: string; endpoints: string[] };
 type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "cancelled" | "done";
 type Queue = Partial<Record<Status, number>> & { pattern: string };
 type Rate = { count: number; per_ms: number };
+type QueueBudget = { text: string; name: string; limit: number; spent: number; stops: boolean; unreported: number };
 type Rule = {
   warning?: string;
   pattern: string;
   paused: boolean;
   max_running?: number;
   rate?: Rate;
+  budgets?: QueueBudget[];
+  fair?: boolean;
   open: boolean;
   running: number;
   recent_grants?: number;

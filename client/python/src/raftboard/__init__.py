@@ -32,7 +32,7 @@ from ._records import (
     SharedFile,
 )
 from ._results import Removed
-from ._rules import Rate, Rule
+from ._rules import Budget, Rate, Rule
 from ._search import Hit, Hits
 from ._steering import Steered
 from ._trace import Citation, Trace
@@ -53,6 +53,7 @@ __all__ = [
     "Bid",
     "Bids",
     "Board",
+    "Budget",
     "Citation",
     "ConflictCheck",
     "DigestPlan",

@@ -2,6 +2,7 @@
 
 import math
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, NamedTuple, Self
@@ -38,14 +39,33 @@ class Counts(dict[str, int]):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Budget(Record):
+    """A budget such as "usd=50". It `stops` its queue while only a higher limit can let more items start."""
+
+    text: str
+    name: str
+    limit: float
+    spent: float
+    reserved: float  # What the running jobs are still expected to spend.
+    stops: bool
+    unreported: int  # Jobs that completed without this count.
+    by_operator: bool
+
+
+@dataclass(frozen=True, kw_only=True)
 class Rule(Record):
-    """The rule of a pattern. `holds_back` is "paused", "running_limit" or "rate_limit" while it allows no grant."""
+    """The rule of a pattern.
+
+    While it allows no grant, `holds_back` is "paused", "running_limit", "rate_limit", "budget" or "budget_reserved".
+    """
 
     pattern: str
     paused: bool
     open: bool
     max_running: int | None = None
     rate: Rate | None = None
+    budgets: tuple[Budget, ...] = ()
+    fair: bool = False
     running: int
     holds_back: str = ""
     author: str
@@ -59,6 +79,7 @@ class Rule(Record):
         return replace(
             super().parse(members),
             rate=Rate(rate["count"], rate["per_ms"] / 1000) if rate else None,
+            budgets=tuple(map(Budget.parse, members.get("budgets", ()))),
             counts=Counts.parse(counts) if counts else {},
         )
 
@@ -109,6 +130,8 @@ class RuleCalls(Client):
         """End the pause of exactly this pattern. A warning is logged if another rule still pauses its items."""
         rules = await self._set_rule(pattern, reason, paused=False)
         _warn_of("pauses them", pattern, [rule for rule in rules if rule.paused])
+        for spent in ((rule.pattern, budget.text) for rule in rules for budget in rule.budgets if budget.stops):
+            log.warning("%s has spent its budget %s, so its items do not start: raise it with limit_queue", *spent)
         return rules
 
     async def limit_queue(
@@ -117,16 +140,22 @@ class RuleCalls(Client):
         *,
         running: int | None = None,
         rate: str | tuple[int, float] | int | None = None,
+        budget: str | Mapping[str, float | str | None] | None = None,
+        fair: bool | None = None,
         reason: str = "",
     ) -> list[Rule]:
         """Limit how many items of a pattern are held at once, or start within a time, across all workers.
 
         `rate` is a text such as "100/m" or "5/10s", or (grants, seconds). 0 removes a limit, and None keeps it.
+        `budget` stops the queue once jobs have reported so much of a count: "usd=50, tokens=90000/m" or {"usd": 50}.
+        Other budgets stay, and "usd=none" removes one. With `fair`, the groups below the pattern's prefix take turns.
         """
-        if running is None and rate is None:
-            raise ValueError('give running=N or rate="100/m", or 0 to remove a limit')
+        if running is None and rate is None and budget is None and fair is None:
+            raise ValueError('give running=N or rate="100/m", or 0 to remove a limit; or budget="usd=50" or fair=True')
+        if isinstance(budget, Mapping):
+            budget = ",".join(f"{name}={amount}" for name, amount in budget.items())
         per_time = None if rate is None else _rate_json(rate)
-        rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time)
+        rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, budget=budget, fair=fair)
         no_running, no_rate = running == 0, per_time and not per_time["count"]
         _warn_of("limits them", pattern, [r for r in rules if (no_running and r.max_running) or (no_rate and r.rate)])
         return rules

@@ -89,18 +89,21 @@ func (a *app) rulesForNote(ctx context.Context, pattern string) *wirepb.RulesAns
 	return rules
 }
 
-// notePaused names the pauses that keep posted items from starting.
+// notePaused names the pauses and spent budgets that keep posted items from starting.
 func (a *app) notePaused(rules *wirepb.RulesAnswer, items iter.Seq2[int, *boardpb.Item]) {
 	var paused []state.Pattern
+	spent := map[string]string{}
 	for _, row := range rules.GetRules() {
-		if rule, why := state.ParsePattern(row.GetRule().GetPattern()); why == "" && row.GetRule().GetPaused() {
-			paused = append(paused, rule)
+		if rule, why := state.ParsePattern(row.GetRule().GetPattern()); why == "" && row.GetRule().Stops() {
+			paused, spent[rule.String()] = append(paused, rule), a.console.BudgetStopText(row.Rule)
 		}
 	}
 	for _, item := range items {
 		paused = slices.DeleteFunc(paused, func(rule state.Pattern) bool {
 			holds := rule.Match(item.Key)
-			if holds {
+			if stop := spent[rule.String()]; holds && stop != "" {
+				a.console.Suggest("note: the queue {word $pattern} $stop", rule.String(), stop)
+			} else if holds {
 				a.console.Suggest("note: the queue {word $pattern} is paused, so its items do not start; to end that: {queue-resume $pattern}", rule.String())
 			}
 			return holds

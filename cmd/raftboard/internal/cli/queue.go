@@ -3,13 +3,13 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
@@ -22,13 +22,19 @@ func Matches(pattern, key string) bool {
 
 // HeldBackText words the reason for which a rule allows no grant, or is "".
 func HeldBackText(cause, rule string) string {
-	switch cause {
-	case "":
+	if cause == "" {
 		return ""
-	case "paused":
-		return "the queue " + rule + " is paused"
 	}
-	return "the queue " + rule + " is at its " + strings.ReplaceAll(cause, "_", " ")
+	return "the queue " + rule + " " + budgettext.HeldBack(cause)
+}
+
+// BudgetStopText says which budget has stopped a rule and how to go on, or is "". It follows the name of the queue.
+func (c *Console) BudgetStopText(rule *boardpb.QueueRule) string {
+	s := rule.StoppingBudget()
+	if s == nil {
+		return ""
+	}
+	return c.Hint("has $spent, so its items do not start; to raise it: {queue-budget $pattern $budget}", budgettext.Spent(s), rule.Pattern, budgettext.Blank(s.Budget))
 }
 
 // StuckReason says why an item keeps its queue from finishing.

@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
@@ -88,6 +89,9 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 		return err
 	}
 	for _, row := range after {
+		if stop := a.console.BudgetStopText(row.GetRule()); stop != "" && !op.GetPaused() {
+			a.console.Suggest("warning: the queue {word $pattern} $stop", row.Rule.Pattern, stop)
+		}
 		if other := row.GetRule(); other.GetPattern() != op.Pattern && v.remains != nil {
 			if what := v.remains(other, share(other.Pattern, op.Pattern)); what != "" {
 				a.console.Suggest("warning: the rule of {word $other} $what", other.Pattern, what)
@@ -140,7 +144,8 @@ func (a *app) pauseCommand() *cobra.Command {
 
 func (a *app) resumeCommand() *cobra.Command {
 	return a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "resume PATTERN", Short: "Let the items of a paused pattern start again",
-		Long: `Give the pattern exactly as you paused it. Its limits stay.`,
+		Long: `Give the pattern exactly as you paused it. Its limits stay, and so does a spent budget: raise that
+with "raftboard queue limit --budget".`,
 		Example: `raftboard queue pause 'claims/*'
 raftboard queue resume 'claims/*'`},
 		set: func(op *boardpb.QueueSet) error { op.Paused = new(false); return nil },
@@ -161,15 +166,25 @@ raftboard queue resume 'claims/*'`},
 func (a *app) limitCommand() *cobra.Command {
 	var running *uint32
 	var rate *boardpb.Rate
-	c := a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "limit PATTERN", Short: "Limit how many items run at once, or how fast they start",
+	var budgets []*boardpb.QueueBudget
+	var fair *bool
+	c := a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "limit PATTERN", Short: "Limit how many items run at once, how fast they start, or what they spend",
 		Long: `The limits hold across all workers. A rate of 100/m lets at most 100 items start within any minute,
 and they may all start at once; write 5/3s to spread them out. Every attempt counts. A limit that you
-leave out stays as it is, and 0 or none removes one.`,
+leave out stays as it is, and 0 or none removes a running limit or a rate.
+
+With --budget usd=50, no more items start once jobs have reported that much with "raftboard progress
+--count". Running jobs finish, and a job that reports nothing is not limited. A new amount keeps the
+sum so far. usd=none removes the budget with its sum, and usd=none/d removes the one per day.
+
+With --fair, the next item comes from the group with the fewest running items. A group is the first
+segment of the key after the pattern's fixed prefix.`,
 		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
-raftboard queue limit 'claims/*' --rate none`},
+raftboard queue limit 'claims/*' --rate none
+raftboard queue limit 'claims/*' --budget usd=50 --budget tokens=90000/m`},
 		set: func(op *boardpb.QueueSet) error {
-			if op.MaxRunning, op.Rate = running, rate; running == nil && rate == nil {
-				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running or --rate")
+			if op.MaxRunning, op.Rate, op.Budgets, op.Fair = running, rate, budgets, fair; running == nil && rate == nil && budgets == nil && fair == nil {
+				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget or --fair")
 			}
 			return nil
 		},
@@ -198,6 +213,18 @@ raftboard queue limit 'claims/*' --rate none`},
 		count, per, err := units.ParseRate(text)
 		rate = &boardpb.Rate{Count: count, PerMs: per.Milliseconds()}
 		return err
+	})
+	c.Flags().Func("budget", "stop at this `amount` of a count, such as usd=50, tokens=90000/m or usd=200/d; repeat it for several", func(text string) error {
+		more, err := budgettext.Parse(text)
+		budgets = append(budgets, more...)
+		return err
+	})
+	c.Flags().BoolFunc("fair", "let groups of items take turns; --fair=false ends that", func(text string) error {
+		on, err := strconv.ParseBool(text)
+		if fair = &on; err != nil {
+			return errors.New("write --fair or --fair=false")
+		}
+		return nil
 	})
 	return c
 }

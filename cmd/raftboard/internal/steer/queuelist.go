@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
@@ -100,14 +101,18 @@ func ruleOf(rows []*wirepb.RuleRow, pattern string) *wirepb.RuleRow {
 func queueRow(pattern string, row *wirepb.RuleRow, sums string) []render.Cell {
 	rule := row.GetRule()
 	says := render.Cell{Text: describeRule(rule)}
-	if rule.GetPaused() {
+	if rule.Stops() {
 		says.Style = render.Warn
 	}
 	cells := []render.Cell{{Text: pattern}, says}
 	for _, status := range everyStatus() {
 		cells = append(cells, render.Cell{Text: cli.Num(countOf(row.GetCounts(), status))})
 	}
-	note := map[string]string{"running_limit": "at its running limit", "rate_limit": "at its rate limit"}[row.GetHoldsBack()]
+	note := map[string]string{"running_limit": "at its running limit", "rate_limit": "at its rate limit",
+		boardpb.FieldBudget: "stopped by its budget", boardpb.FieldBudgetReserved: "running items need the rest of its budget"}[row.GetHoldsBack()]
+	for _, s := range rule.GetBudgets() {
+		note = joinSet("; ", note, budgettext.Spent(s), budgettext.Unreported(s))
+	}
 	return append(cells, render.Cell{Text: rule.GetAuthor()}, render.Cell{Text: render.Time(rule.GetWallMs())},
 		render.Cell{Text: joinSet("; ", note, rule.GetReason(), sums)})
 }
@@ -135,6 +140,12 @@ func describeLimits(rule *boardpb.QueueRule) string {
 	}
 	if rate := rule.GetRate(); rate.GetCount() > 0 {
 		limits = append(limits, units.FormatRate(rate.Count, time.Duration(rate.PerMs)*time.Millisecond))
+	}
+	for _, s := range rule.GetBudgets() {
+		limits = append(limits, budgettext.Format(s.Budget))
+	}
+	if rule.GetFair() {
+		limits = append(limits, "fair turns")
 	}
 	return strings.Join(limits, " and ")
 }

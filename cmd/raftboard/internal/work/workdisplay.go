@@ -22,6 +22,7 @@ import (
 	"raftboard/cmd/raftboard/internal/land"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/worker/kept"
 )
@@ -183,11 +184,18 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	for _, row := range p.Queue.GetRules() {
 		rule, cause := row.GetRule(), row.GetHoldsBack()
 		text := "waiting: " + cli.HeldBackText(cause, rule.GetPattern())
-		paused[text] = rule.GetPaused()
+		paused[text] = rule.Stops()
+		for _, s := range rule.GetBudgets() {
+			if s.Unreported > 0 {
+				once(rule.Pattern+" "+s.Budget.Name, "warning: "+budgettext.Unreported(s)+", and the budget of "+rule.Pattern+" does not limit such jobs")
+			}
+		}
 		switch {
 		case cause == "" || p.Queue.GetCounts().GetReady() == 0:
 		case rule.GetPaused():
 			once(text, text+d.a.console.Hint("; to end that: {queue-resume $pattern}", rule.GetPattern()))
+		case rule.Stops():
+			once(text, "waiting: the queue "+rule.Pattern+" "+d.a.console.BudgetStopText(rule))
 		default:
 			once(text, text+d.a.console.Hint("; {queue-list} shows it"))
 		}

@@ -1,5 +1,5 @@
 // The queues of a board: their counts, their rules and the time that they still need.
-import { duration, number, rateText, visible } from "./format.js";
+import { amount, duration, number, plural, rateText, visible } from "./format.js";
 import { canSteer, useLive, useSession } from "./live.js";
 import { href } from "./route.js";
 import { age, badge, html, toneOf } from "./widgets.js";
@@ -79,10 +79,11 @@ export function timeLeft(forecast) {
 const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn" : "plain"}">${text}${reached && " · at the limit"}</span>`;
 
 /** @param {Rule} rule */
-export const ruleBadges = ({ paused, open, max_running, running, rate, recent_grants = 0 }) => html`<span class="badges">
-  ${paused && badge("paused")}${open && badge("open")}
+export const ruleBadges = ({ paused, open, max_running, running, rate, recent_grants = 0, fair, budgets = [] }) => html`<span class="badges">
+  ${paused && badge("paused")}${open && badge("open")}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
+  ${budgets.map((b) => [limitBadge(`spent ${amount(b.spent)} of ${b.text}`, Number(JSON.stringify(b.spent)) >= Number(JSON.stringify(b.limit))), b.unreported > 0 && html`<span class="badge warn">${plural(b.unreported, "job")} reported no ${b.name}</span>`])}
 </span>`;
 
 /** @param {Rule} rule */

@@ -27,7 +27,8 @@ const question = ({ verb, past, body, fields, stillApplies }, pattern, session) 
     const request = { pattern: pattern ?? typed(form, "pattern"), ...fields(form), reason: typed(form, "reason") };
     /** @type {{changed: number, rules: Rule[]}} */
     const { changed, rules } = await post(session, "queues", request);
-    const title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
+    let title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
+    for (const rule of rules) if (rule.budgets?.some((b) => b.stops)) title += ` ${rule.pattern} has spent its budget; Limit raises it.`;
     const others = rules.filter((other) => other.pattern !== request.pattern && stillApplies?.(other));
     const warning = rules.find((own) => own.pattern === request.pattern)?.warning;
     if (warning)
@@ -69,7 +70,20 @@ const FINISH = toggle(
 const limitFields = (rule) => html`<div class="fields">
   <label>Most items at a time<input name="running" type="number" min="0" placeholder="no limit" defaultValue=${rule?.max_running} /></label>
   ${textField("Rate (100/m, or 5/10s)", "rate", "no limit", rule?.rate && rateText(rule.rate))}
-</div>`;
+</div>
+${textField("Budgets (usd=50, tokens=90000/m)", "budget", "no budget", budgetsText(rule))}${checkbox("Fair: groups of items take turns", "fair", rule?.fair)}`;
+
+/** @param {Rule} [rule] */
+const budgetsText = (rule) => rule?.budgets?.map((budget) => budget.text).join(", ") ?? "";
+
+/** Of two budgets alike the later counts, so this removes only those that the field no longer has. @param {FormData} form @param {Rule} [rule] */
+function budgetAndFair(form, rule) {
+  const [before, now] = [budgetsText(rule), typed(form, "budget")];
+  return {
+    budget: now === before ? undefined : [before.replaceAll(/=[^/,]+/g, "=none"), now].filter(Boolean).join(),
+    fair: form.has("fair") === Boolean(rule?.fair) ? undefined : form.has("fair"),
+  };
+}
 
 /** @param {string} text */
 function parseRate(text) {
@@ -84,8 +98,8 @@ const limit = (rule) => ({
   verb: "Limit",
   past: "Set the limits of",
   body: html`<p>The limits count across all workers. Items of other queues pass by. An empty field removes its limit.</p>${limitFields(rule)}`,
-  fields: (form) => ({ max_running: Number(typed(form, "running")), rate: parseRate(typed(form, "rate")) }),
-  stillApplies: (other) => other.max_running || other.rate,
+  fields: (form) => ({ max_running: Number(typed(form, "running")), rate: parseRate(typed(form, "rate")), ...budgetAndFair(form, rule) }),
+  stillApplies: (other) => other.max_running || other.rate || other.budgets,
 });
 
 /** It sends only what was filled in, since the pattern may have a rule already. @type {Change} */
@@ -98,6 +112,7 @@ const ADD = {
     const fields = {
       max_running: typed(form, "running") ? Number(typed(form, "running")) : undefined,
       rate: typed(form, "rate") ? parseRate(typed(form, "rate")) : undefined,
+      ...budgetAndFair(form),
       paused: form.has("paused") || undefined,
       open: form.has("open") || undefined,
     };
@@ -108,6 +123,9 @@ const ADD = {
 
 /** @param {string} pattern @param {Rule} [rule] */
 export const pauseAction = (pattern, rule) => button(rule?.paused ? RESUME : PAUSE, pattern);
+
+/** @param {Rule} rule */
+export const limitAction = (rule) => button(limit(rule), rule.pattern);
 
 /** @param {QueueRow} row */
 export const ruleActions = ({ pattern, rule }) =>

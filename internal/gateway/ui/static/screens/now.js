@@ -2,6 +2,7 @@ import { bulkRequeue, groupRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
 import { isQuiet, place } from "../attempts.js";
 import { stallTable } from "../board/triggers.js";
+import { budgetsInNeed, budgetTable } from "../budgets.js";
 import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
@@ -71,8 +72,8 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[][]>} backingOff @param {Loaded<{triggers: Trigger[]}>} listed @param {Session} session */
-function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, listed, { cluster, counts, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[][]>} backingOff @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
+function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, listed, budgets, { cluster, counts, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
@@ -80,9 +81,10 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, list
   const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
   const others =
     asked + quiet.length + stalled.total + parked.total + heldUp.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
-  const count = stalls.length + others;
+  const count = stalls.length + budgets.length + others;
   const body = html`<div class="needs">
     ${show(listed, () => stallTable(stalls))}
+    ${budgetTable(budgets)}
     ${show(questions, (page) => [
       h(QuestionList, { page }),
       page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(asked)} questions</a></footer>`,
@@ -230,7 +232,7 @@ export function Now() {
   return html`
     ${pausedQueues(rows)}
     <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>
-    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, backingOff, triggers, session)))}
+    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, backingOff, triggers, budgetsInNeed(rows), session)))}
     ${counts && show(loadedQueues, () => queues(rows, counts))}
     ${hasQueue && h(CurrentRuns, {})}
     ${items.data && heldItems(items.data.held)}`;

@@ -1,0 +1,75 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A late report must reach its budget even if the item has forgotten the attempt. So the owner and the totals of such
+// an attempt stay in the table of logs, under an id of their own.
+
+// maxUnlisted is how many a board keeps of the completed attempts, and again of the others. They are apart because a
+// fast queue would otherwise push out the attempt of a worker that is cut off.
+const maxUnlisted = 10_000
+
+const unlistedSuffix = "u"
+
+// UnlistedAttempt returns the record of such an attempt, or nil. Change only a copy of it.
+func (x *Txn) UnlistedAttempt(key string, generation uint64) *boardpb.AttemptLog {
+	v, _ := lookup(x, logTable, logID(key, generation)+unlistedSuffix)
+	return v
+}
+
+// keepUnlisted records the attempts that a lease stops listing, or all of them if the item's counts go.
+func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
+	if !x.underBudget(old.Key) {
+		return
+	}
+	for _, p := range slices.Concat(old.Previous, l.GetPrevious()) {
+		if (all || !listsAttempt(l, p.Generation)) && x.UnlistedAttempt(old.Key, p.Generation) == nil {
+			x.PutAttemptLog(&boardpb.AttemptLog{Key: old.Key, Generation: p.Generation, WallMs: p.EndedWallMs, Unlisted: &boardpb.UnlistedAttempt{
+				Owner: strings.Clone(p.Owner), Counts: totalsOf(x.ItemCounts(old.Key), p.Generation), Completed: p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED}})
+		}
+	}
+}
+
+// totalsOf has an attempt's total for each name of its item.
+func totalsOf(item *boardpb.ItemCounts, generation uint64) (totals []*boardpb.Count) {
+	at := slices.IndexFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == generation })
+	for i, name := range item.GetNames() {
+		if totals = append(totals, &boardpb.Count{Name: name}); at >= 0 && i < len(item.Attempts[at].Values) {
+			totals[i].Value = item.Attempts[at].Values[i]
+		}
+	}
+	return totals
+}
+
+type unlistedIndex struct {
+	memory            int
+	completed, others stringMap // from the time of the end to the id
+}
+
+func (in *unlistedIndex) follow(v *boardpb.AttemptLog, sign int) {
+	in.memory += sign * (logMemory + 4*len(v.Key) + logPieceMemory*len(v.Unlisted.Counts))
+	byAge := &in.others
+	if v.Unlisted.Completed {
+		byAge = &in.completed
+	}
+	if age := revKey(uint64(v.WallMs), idOfLog(v)); sign > 0 {
+		byAge.Set(age, idOfLog(v))
+	} else {
+		byAge.Delete(age)
+	}
+}
+
+// trimUnlisted drops the oldest ones. It runs in the commit, when the index has those of this Txn.
+func (x *Txn) trimUnlisted(byAge *stringMap) {
+	for byAge.Len() > maxUnlisted {
+		_, id, _ := byAge.Min()
+		oldest, _ := lookup(x, logTable, id)
+		x.b.logs.follow(oldest, -1)
+		logTable.put(x, id, nil, true)
+	}
+}

@@ -1,0 +1,46 @@
+package steer
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/budgettext"
+)
+
+func compareBudgets(a, b *boardpb.QueueBudget) int {
+	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.PerMs, b.PerMs))
+}
+
+// setBudgets changes the budgets in the copy of a rule, and words each change.
+func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
+	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
+	rule.Budgets = slices.Clone(rule.Budgets)
+	for i, b := range budgets {
+		at, found := slices.BinarySearchFunc(rule.Budgets, b, func(s *boardpb.Spending, b *boardpb.QueueBudget) int { return compareBudgets(s.Budget, b) })
+		if !found && b.Limit == nil || slices.ContainsFunc(budgets[i+1:], func(later *boardpb.QueueBudget) bool { return compareBudgets(b, later) == 0 }) {
+			continue
+		}
+		if !found {
+			rule.Budgets = slices.Insert(rule.Budgets, at, &boardpb.Spending{SinceWallMs: x.Wall()})
+		}
+		switch s := proto.CloneOf(rule.Budgets[at]); {
+		case proto.Equal(s.Budget, b) && (s.ByOperator || !operator):
+			continue
+		case s.ByOperator && !operator:
+			return nil, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: rule.Pattern, Field: boardpb.FieldBudget}
+		case b.Limit == nil:
+			rule.Budgets = slices.Delete(rule.Budgets, at, at+1)
+		default:
+			s.Budget, s.ByOperator, rule.Budgets[at] = proto.CloneOf(b), operator, s
+		}
+		changes = append(changes, "budget "+budgettext.Format(b))
+	}
+	if n := len(rule.Budgets); n > boardpb.MaxBudgets {
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: rule.Pattern, Field: boardpb.FieldBudget, Got: uint64(n), Limit: boardpb.MaxBudgets}
+	}
+	return changes, nil
+}

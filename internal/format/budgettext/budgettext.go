@@ -1,0 +1,86 @@
+package budgettext
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/units"
+)
+
+// Example ends the refusal of a malformed budget.
+const Example = "write it like usd=50, tokens=90000/m or usd=200/d, or usd=none to remove one"
+
+// Parse reads budgets with commas between them. The board checks their names and ranges.
+func Parse(text string) (budgets []*boardpb.QueueBudget, err error) {
+	for one := range strings.SplitSeq(text, ",") {
+		name, rest, _ := strings.Cut(one, "=")
+		amount, window, slides := strings.Cut(rest, "/")
+		b := &boardpb.QueueBudget{Name: strings.TrimSpace(name)}
+		if amount = strings.TrimSpace(amount); !strings.EqualFold(amount, "none") {
+			b.Limit = new(float64)
+			*b.Limit, err = strconv.ParseFloat(amount, 64)
+		}
+		if slides && err == nil {
+			var per time.Duration
+			_, per, err = units.ParseRate("1/" + window)
+			b.PerMs = per.Milliseconds()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%.80q is not a budget; %s", one, Example)
+		}
+		budgets = append(budgets, b)
+	}
+	return budgets, nil
+}
+
+// Format writes a budget as Parse reads it. Events store this text, so another form needs a feature level.
+func Format(b *boardpb.QueueBudget) string {
+	if b.Limit == nil {
+		return withAmount(b, "none")
+	}
+	return withAmount(b, decimal(*b.Limit))
+}
+
+// Blank is "usd=AMOUNT/d", for a hint that says how to raise a budget.
+func Blank(b *boardpb.QueueBudget) string { return withAmount(b, "AMOUNT") }
+
+func withAmount(b *boardpb.QueueBudget, amount string) string {
+	if b.PerMs > 0 {
+		amount += strings.TrimPrefix(units.FormatRate(1, time.Duration(b.PerMs)*time.Millisecond), "1")
+	}
+	return b.Name + "=" + amount
+}
+
+func decimal(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
+
+// Spent is "spent 12.5 of its budget usd=50".
+func Spent(s *boardpb.Spending) string {
+	return "spent " + decimal(s.Sum()) + " of its budget " + Format(s.Budget)
+}
+
+// Unreported warns of the jobs that a budget could not count, or is "".
+func Unreported(s *boardpb.Spending) string {
+	switch s.Unreported {
+	case 0:
+		return ""
+	case 1:
+		return "1 job completed without reporting " + s.Budget.Name
+	}
+	return fmt.Sprintf("%d jobs completed without reporting %s", s.Unreported, s.Budget.Name)
+}
+
+// HeldBack words the reason for which a rule allows no grant. It follows the name of the queue.
+func HeldBack(why string) string {
+	switch why {
+	case boardpb.FieldPaused:
+		return "is paused"
+	case boardpb.FieldBudget:
+		return "has spent its budget"
+	case boardpb.FieldBudgetReserved:
+		return "keeps the rest of its budget for the items that run"
+	}
+	return "is at its " + strings.ReplaceAll(why, "_", " ")
+}

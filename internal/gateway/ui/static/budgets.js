@@ -1,0 +1,18 @@
+// The budgets that need a person.
+import { limitAction } from "./actions/rules.js";
+import { plural } from "./format.js";
+import { ruleBadges } from "./queues.js";
+import { html, itemsLink, table } from "./widgets.js";
+
+/** The rules with ready items whose budget is spent, or has counted none of their jobs. @param {QueueRow[]} rows */
+export const budgetsInNeed = (rows) =>
+  rows.flatMap(({ rule }) => (rule?.counts?.ready && rule.budgets?.some((b) => b.stops || (b.unreported && !b.spent)) ? [rule] : []));
+
+/** @param {Rule[]} rules */
+export const budgetTable = (rules) =>
+  table(rules, (rule) => rule.pattern, [
+    ["Status", () => html`<span class="badge warn">budget</span>`, "status"],
+    ["Queue", (rule) => html`${itemsLink(rule.pattern)}<small class="below">${plural(rule.counts?.ready ?? 0, "ready item")}</small>`, "name"],
+    ["Details", ruleBadges, "text"],
+    ["Action", limitAction, "action"],
+  ]);
