@@ -1,12 +1,19 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/units"
+	"raftboard/internal/worker/workerlimit"
 )
 
 // MaxRetryAfter is the longest time for which an item can be postponed.
@@ -15,7 +22,12 @@ const MaxRetryAfter = 24 * time.Hour
 // Postpone gives the item back for at least d, without using up an attempt. It is the answer to a provider's
 // "429 Too Many Requests". Below feature level 3 it returns ErrNotActive, and the lease goes on.
 func (l *Lease) Postpone(ctx context.Context, d time.Duration) (*boardpb.Result, error) {
-	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, RetryAfterMs: wholeMillis(d)}
+	return l.postpone(ctx, retryAfterError{delay: d}, "")
+}
+
+func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason string) (*boardpb.Result, error) {
+	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, RetryAfterMs: wholeMillis(later.delay),
+		PauseWorkerMs: wholeMillis(later.pause), Reason: reason}
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if refused, ok := errors.AsType[*Error](err); ok {
 		nameInactive(refused.Result, "postponing an item")
@@ -24,30 +36,61 @@ func (l *Lease) Postpone(ctx context.Context, d time.Duration) (*boardpb.Result,
 }
 
 // RetryAfter makes the error with which a work function asks for its item to be tried again after d. Board.Work
-// and Lease.Finish then call [Lease.Postpone], so the attempt does not count. The cause may be nil.
+// and Lease.Finish then call [Lease.Postpone], so the attempt does not count. The cause, which may be nil, becomes its reason.
 //
 // Because d often comes from another server, it is kept between 1 ms and MaxRetryAfter. Below feature level 3
 // the worker reports ErrNotActive and fails the item with that delay, which uses up an attempt.
 func RetryAfter(d time.Duration, cause error) error {
-	return retryAfterError{min(max(d, time.Millisecond), MaxRetryAfter), cause}
+	inner, _ := errors.AsType[retryAfterError](cause)
+	return retryAfterError{min(max(d, time.Millisecond), MaxRetryAfter), inner.pause, cause}
+}
+
+// PauseWorker is RetryAfter for trouble of this worker, such as a spent quota. Other workers can take the item at once,
+// and no slot of this one gets an item for d, or for a second if d is not above 0. To delay the item too, pass an error of
+// RetryAfter as the cause. Outside a worker, and below feature level 5, the item is postponed for d instead.
+func PauseWorker(d time.Duration, cause error) error {
+	inner, _ := errors.AsType[retryAfterError](cause)
+	return retryAfterError{inner.delay, min(cmp.Or(max(d, 0), time.Second), MaxRetryAfter), cause}
+}
+
+// ParseRetryAfter reads HTTP's header Retry-After, which has seconds or a date. It returns otherwise if the header is missing or malformed.
+func ParseRetryAfter(header string, otherwise time.Duration) time.Duration {
+	if d, err := units.ParseDelay(header); err == nil {
+		return d
+	}
+	return otherwise
 }
 
 type retryAfterError struct {
-	delay time.Duration
-	cause error
+	delay, pause time.Duration // of the item, and of its worker
+	cause        error
+}
+
+func (e retryAfterError) request() string {
+	if inner, _ := errors.AsType[retryAfterError](e.cause); e.pause != inner.pause {
+		return fmt.Sprintf("the worker pauses for %v", e.pause)
+	}
+	return fmt.Sprintf("retry after %v", e.delay)
 }
 
 func (e retryAfterError) Error() string {
 	if e.cause == nil {
-		return fmt.Sprintf("retry after %v", e.delay)
+		return e.request()
 	}
-	return fmt.Sprintf("%v; retry after %v", e.cause, e.delay)
+	return fmt.Sprintf("%v; %s", e.cause, e.request())
 }
 
 func (e retryAfterError) Unwrap() error { return e.cause }
 
-func (w *worker) postpone(lease *Lease, d time.Duration, cause error) Attempt {
-	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return lease.Postpone(ctx, d) })
+func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Attempt {
+	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
+		reason = strings.TrimSuffix(strings.TrimSuffix(reason, later.request()), "; ") // the board adds the time itself
+		res, err := lease.postpone(ctx, later, reason)
+		if res.GetMessage() == notPaused {
+			w.report(errors.New(notPaused))
+		}
+		return res, err
+	})
 	switch {
 	case err == nil:
 		return lease.attemptWith(AttemptPostponed, cause)
@@ -56,4 +99,32 @@ func (w *worker) postpone(lease *Lease, d time.Duration, cause error) Attempt {
 	}
 	w.report(fmt.Errorf("%s could not be postponed, so this attempt counts as failed: %w", lease.Key(), err))
 	return w.fail(lease, cause)
+}
+
+const notPaused = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
+
+func pausesOrExplains(cmd *boardpb.Command) bool {
+	return slices.ContainsFunc(workerlimit.Releases(cmd), func(op *boardpb.Release) bool { return op.PauseWorkerMs != 0 || op.Reason != "" })
+}
+
+// submitReleases sends such a command, in a plainer form if the cluster is below feature level 5. A refusal would fail the job's attempt.
+func (b *Board) submitReleases(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	ans, err := b.resubmit(ctx, cmd)
+	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
+		return ans, err
+	}
+	plain, pauses := proto.CloneOf(cmd), map[string]bool{}
+	for _, op := range workerlimit.Releases(plain) {
+		if pauses[op.Key] = op.PauseWorkerMs != 0; pauses[op.Key] {
+			op.RetryAfterMs = max(op.RetryAfterMs, op.PauseWorkerMs)
+		}
+		op.PauseWorkerMs, op.Reason = 0, ""
+	}
+	ans, err = b.resubmit(ctx, plain)
+	for _, res := range append([]*boardpb.Result{ans.result}, ans.result.GetResults()...) {
+		if res.GetOutcome() == boardpb.Outcome_OUTCOME_OK && pauses[res.Key] {
+			res.Message = notPaused
+		}
+	}
+	return ans, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,6 +78,54 @@ func TestBelowLevel3APostponementIsReportedAndFailsTheItemWithItsDelay(t *testin
 			}, "jobs/a 1 failed", "jobs/a 2 done"), nil)
 		if !errors.Is(reported, client.ErrNotActive) || time.Since(began) < time.Minute {
 			t.Errorf("the worker reported %v and ended after %v", reported, time.Since(began))
+		}
+	})
+}
+
+func TestAPauseStopsTheWorkerOrAtLevel4TheItem(t *testing.T) {
+	t.Setenv("PROVIDER_API_KEY", "sk-0123456789")
+	for _, level := range []uint32{4, 5} {
+		for _, batches := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				b := newJobBoard(t, 1, level, jobSettings(1, 0), "jobs/a", "jobs/b")
+				began, waited, reported := time.Now(), map[string]bool{}, ""
+				job := func(ctx context.Context, l *client.Lease) (client.Done, error) {
+					if l.Key() == "jobs/a" && l.Generation() == 1 {
+						return client.Done{}, client.PauseWorker(time.Minute, errors.New("429 for sk-0123456789"))
+					}
+					waited[l.Key()] = time.Since(began) >= 59*time.Second
+					return succeeds(ctx, l)
+				}
+				var last client.WorkProgress
+				opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, OnProgress: func(p client.WorkProgress) { last = p },
+					OnError: func(err error) { reported += err.Error() }}
+				if batches {
+					b.wantError(b.WorkBatch(t.Context(), opts, 1, func(ctx context.Context, l []*client.Lease) ([]client.ItemResult, error) {
+						done, err := job(ctx, l[0])
+						return []client.ItemResult{{Lease: l[0], Done: done, Err: err}}, nil
+					}), nil)
+				} else {
+					b.wantError(b.Work(t.Context(), opts, job), nil)
+				}
+				_, row := b.logOf("jobs/a")
+				if last.Postponed != 1 || last.Done != 2 || !waited["jobs/a"] || waited["jobs/b"] != (level == 5) ||
+					strings.Contains(reported, "cannot pause") != (level == 4) || strings.Contains(row.Reason, "429 for ***") != (level == 5) {
+					t.Errorf("level %d, batches %v: %+v, waited %v, reported %q, reason %q", level, batches, last, waited, reported, row.Reason)
+				}
+			})
+		}
+	}
+}
+
+func TestParseRetryAfterReadsEveryFormOfTheHeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { // its clock begins with the year 2000
+		for header, seconds := range map[string]float64{"30": 30, " 30\r": 30, "0": 0, "1.5": 1.5, "99999999999999999999": 86400,
+			"Sat, 01 Jan 2000 00:01:00 GMT\r": 60, "Saturday, 01-Jan-00 00:01:00 GMT": 60, "Sat Jan  1 00:01:00 2000": 60,
+			"Sat, 1 Jan 2000 01:01:00 +0100": 60, "Fri, 31 Dec 1999 23:59:59 GMT": 0, "": 7, "soon": 7, "NaN": 7, "-1": 7} {
+			if got := client.ParseRetryAfter(header, 7*time.Second); got.Seconds() != seconds {
+				t.Errorf("%q is %v, want %v s", header, got, seconds)
+			}
 		}
 	})
 }

@@ -167,7 +167,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (ans answ
 		began := time.Now()
 		defer func() { l.c.claims.leave(bytes, time.Since(began), ans) }()
 	}
-	if l.mayShare(ctx, cmd) {
+	if l.mayShare(ctx, cmd) && !pausesOrExplains(cmd) { // an older cluster would refuse the whole batch
 		return l.submitShared(ctx, work, cmd)
 	}
 	return l.submitAlone(ctx, work, cmd)

@@ -126,7 +126,7 @@ func (w *worker) settle(lease *Lease, err error) Attempt {
 		}
 		return lease.attemptWith(AttemptLost, err)
 	case postpones:
-		return w.postpone(lease, later.delay, err)
+		return w.postpone(lease, later, err)
 	case w.working.Err() != nil:
 		return w.giveBack(lease, ErrAborted)
 	}
@@ -199,7 +199,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	}
 	pause := w.retryAfter(lease)
 	if later, ok := errors.AsType[retryAfterError](cause); ok {
-		pause = later.delay
+		pause = max(later.delay, later.pause)
 	}
 	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
 		return lease.Fail(ctx, reason, pause)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/workerlimit"
 )
 
 const (
@@ -25,11 +26,11 @@ func cutText(text string, bytes int) string {
 	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
 }
 
-// fitReasons makes the reasons of a command's failures ones that the board takes. A program passes on whatever error it
+// fitReasons makes the reasons of a command's failures and releases ones that the board takes. A program passes on whatever error it
 // met, and a refusal of that text would leave the item held.
 func fitReasons(cmd *boardpb.Command) {
 	fit := func(op *boardpb.Fail) {
-		if reason := cutText(strings.ReplaceAll(op.GetReason(), "\x00", ""), maxReason); reason != op.GetReason() {
+		if reason := fitReason(op.GetReason()); reason != op.GetReason() {
 			op.Reason = reason
 		}
 	}
@@ -40,6 +41,15 @@ func fitReasons(cmd *boardpb.Command) {
 	for _, step := range cmd.GetWorkBatch().GetSteps() {
 		fit(step.GetFail())
 	}
+	for _, op := range workerlimit.Releases(cmd) {
+		if reason := fitReason(op.Reason); reason != op.Reason {
+			op.Reason = reason
+		}
+	}
+}
+
+func fitReason(text string) string {
+	return cutText(strings.ReplaceAll(text, "\x00", ""), maxReason)
 }
 
 // wordsOf is the text of an error for the board. Of a huge one it keeps both ends, because wrapping puts the root cause last.

@@ -73,6 +73,8 @@ type (
 		Key              string `json:"key"`
 		Generation       uint64 `json:"generation"`
 		RetryAfterMS     int64  `json:"retry_after_ms"`
+		PauseWorkerMS    int64  `json:"pause_worker_ms"`
+		Reason           string `json:"reason"`
 		IgnoreClaimLimit bool   `json:"ignore_claim_limit"`
 	}
 	txnComplete struct {
@@ -198,7 +200,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	}
 	if l := o.Release; l != nil {
 		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation, RetryAfterMs: l.RetryAfterMS,
-			IgnoreClaimLimit: l.IgnoreClaimLimit && l.RetryAfterMS == 0}}, n+1
+			PauseWorkerMs: l.PauseWorkerMS, Reason: l.Reason, IgnoreClaimLimit: l.IgnoreClaimLimit && l.RetryAfterMS == 0 && l.PauseWorkerMS == 0}}, n+1
 	}
 	if c := o.Complete; c != nil {
 		out.Op, n = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,

@@ -130,10 +130,15 @@ func (q *request) parseEnding(field string, in ending) (e lease.Ending, err erro
 		ways, e.Complete = ways+1, in.Complete.op()
 	}
 	if in.Fail != nil {
-		ways, e.Fail = ways+1, in.Fail.op()
+		ways++
+		e.Fail, err = in.Fail.op()
 	}
 	if in.Release != nil {
-		ways, e.Release = ways+1, &boardpb.Release{Refund: in.Release.Refund && in.Release.RetryAfter == 0, RetryAfterMs: in.Release.RetryAfter}
+		ways++
+		e.Release, err = in.Release.op()
+	}
+	if err != nil {
+		return e, err
 	}
 	if ways != 1 {
 		return e, badRequest(field, `write it as {"lease":…,"complete":{"result":…}}`, "%s needs exactly one of complete, fail and release", field)

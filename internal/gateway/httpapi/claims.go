@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/units"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
 	wirepb "raftboard/transport/pb"
@@ -204,14 +206,19 @@ type (
 		lastReport
 	}
 	failure struct {
-		Reason     string `json:"reason" doc:"The next claimant is told this. The first 512 bytes are kept."`
-		RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
-		Park       bool   `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+		Reason      string       `json:"reason" doc:"The next claimant is told this. The first 512 bytes are kept."`
+		RetryAfter  int64        `json:"retry_after_ms" doc:"How long nobody can claim the item."`
+		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
+		Park        bool         `json:"park" doc:"Take the item out of the queue until somebody retries it."`
 		lastReport
 	}
 	release struct {
-		Refund     bool  `json:"refund" doc:"Do not count this claim as an attempt."`
-		RetryAfter int64 `json:"retry_after_ms" doc:"How long nobody can claim the item. With it, this claim never counts as an attempt."`
+		Refund      bool         `json:"refund" doc:"Do not count this claim as an attempt."`
+		RetryAfter  int64        `json:"retry_after_ms" doc:"How long nobody can claim the item. With it, this claim never counts as an attempt."`
+		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
+		Pause       int64        `json:"pause_worker_ms" doc:"How long your worker gets no item. This claim does not count as an attempt. Without a worker, the item waits instead."`
+		PauseHeader jsonform.Raw `json:"pause_worker" doc:"Instead of pause_worker_ms: the seconds or the date of Retry-After, where 0 means a second."`
+		Reason      string       `json:"reason" doc:"Why the item goes back. The first 512 bytes are kept."`
 		lastReport
 	}
 )
@@ -220,8 +227,29 @@ func (in completion) op() *boardpb.Complete {
 	return &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites, Attachments: in.Attachments.Messages()}
 }
 
-func (in failure) op() *boardpb.Fail {
-	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: in.RetryAfter, Park: in.Park}
+func (in failure) op() (*boardpb.Fail, error) {
+	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 0)
+	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park}, err
+}
+
+func (in release) op() (*boardpb.Release, error) {
+	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 1)
+	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, 1000)
+	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason}, cmp.Or(err, pauseErr)
+}
+
+// delayMs reads a time that is given either as in the header Retry-After, or in milliseconds.
+func delayMs(field string, header jsonform.Raw, ms, forZero int64) (int64, error) {
+	text := string(header)
+	if text == "" || text == "null" {
+		return ms, nil
+	}
+	_ = json.Unmarshal(header, &text) // a number stays as it is
+	d, err := units.ParseDelay(text)
+	if err != nil || ms != 0 {
+		return 0, badRequest(field, `write it as 30 or "Wed, 21 Oct 2026 07:28:00 GMT"`, "%s is neither seconds nor an HTTP date, or stands beside %[1]s_ms", field)
+	}
+	return cmp.Or(d.Milliseconds(), forZero), nil
 }
 
 func completeClaim(q *request, in *struct {
@@ -269,7 +297,11 @@ func failClaim(q *request, in *struct {
 	failure
 }) (jsonform.Object, error) {
 	return in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
-		return q.loops.Fail(q.ctx, who, h, in.op())
+		op, err := in.op()
+		if err != nil {
+			return nil, err
+		}
+		return q.loops.Fail(q.ctx, who, h, op)
 	})
 }
 
@@ -279,13 +311,11 @@ func releaseClaim(q *request, in *struct {
 	IgnoreClaimLimit bool `json:"ignore_claim_limit" doc:"Count this attempt, but do not park the item for the claim's max_attempts. That of the namespace still applies."`
 }) (jsonform.Object, error) {
 	return in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
-		if in.RetryAfter != 0 {
-			return q.loops.Postpone(q.ctx, who, h, in.RetryAfter)
+		op, err := in.op()
+		if err != nil {
+			return nil, err
 		}
-		if in.IgnoreClaimLimit && !in.Refund {
-			op := &boardpb.Release{Key: h.Key, Generation: h.Generation, IgnoreClaimLimit: true}
-			return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-		}
-		return q.loops.Release(q.ctx, who, h, in.Refund)
+		op.IgnoreClaimLimit = in.IgnoreClaimLimit && !in.Refund && op.RetryAfterMs == 0 && op.PauseWorkerMs == 0
+		return q.loops.ReleaseWith(q.ctx, who, h, op)
 	})
 }

@@ -31,18 +31,17 @@ func (ls *Loops) Fail(ctx context.Context, who Caller, h Handle, op *boardpb.Fai
 // Release gives the item back. With refund the attempt does not count, except at feature level 1,
 // where every grant counts.
 func (ls *Loops) Release(ctx context.Context, who Caller, h Handle, refund bool) (*boardpb.Result, error) {
-	op := &boardpb.Release{Key: h.Key, Generation: h.Generation, Refund: refund}
+	return ls.ReleaseWith(ctx, who, h, &boardpb.Release{Refund: refund})
+}
+
+// ReleaseWith is Release with a delay, a pause or a reason. It fills in the key and generation of op.
+func (ls *Loops) ReleaseWith(ctx context.Context, who Caller, h Handle, op *boardpb.Release) (*boardpb.Result, error) {
+	op.Key, op.Generation = h.Key, h.Generation
 	res, err := ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-	if refund && errors.Is(err, client.ErrNotActive) {
+	if op.Refund && errors.Is(err, client.ErrNotActive) {
 		return ls.Release(ctx, who, h, false)
 	}
 	return res, err
-}
-
-// Postpone gives the item back for later, and the attempt does not count. It needs feature level 3.
-func (ls *Loops) Postpone(ctx context.Context, who Caller, h Handle, retryAfterMs int64) (*boardpb.Result, error) {
-	op := &boardpb.Release{Key: h.Key, Generation: h.Generation, RetryAfterMs: retryAfterMs}
-	return ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 }
 
 // Do sends a write that names the lease, under the lease's loop. If that loop is gone, it asks

@@ -52,7 +52,7 @@ func (in finishInput) check() error {
 
 // tells is true if the content is about the work, and not a part of it.
 func (in finishInput) tells() bool {
-	return in.Action == "fail" || in.Action == "park" || in.Action == "progress"
+	return in.Action == "fail" || in.Action == "park" || in.Action == "progress" || in.Action == "release" && in.RetryAfter.millis() > 0 && in.Content != ""
 }
 
 func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation, error) {
@@ -97,7 +97,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	case "fail", "park":
 		res, text, err = fail(ctx, a, h, in)
 	case "release":
-		res, text, err = release(ctx, a, h, in.RetryAfter.millis())
+		res, text, err = release(ctx, a, h, in.RetryAfter.millis(), in.Content)
 	}
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
@@ -126,10 +126,10 @@ func outputsRefused(err error) *client.Observation {
 }
 
 // release gives an item back untried, and says what became of it.
-func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64) (res *boardpb.Result, text string, err error) {
+func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64, reason string) (res *boardpb.Result, text string, err error) {
 	text = "released " + h.Key
 	if retryAfterMs > 0 {
-		if res, err = a.Loops.Postpone(ctx, a.Caller, h, retryAfterMs); !errors.Is(err, client.ErrNotActive) {
+		if res, err = a.Loops.ReleaseWith(ctx, a.Caller, h, &boardpb.Release{RetryAfterMs: retryAfterMs, Reason: reason}); !errors.Is(err, client.ErrNotActive) {
 			return res, text + "; nobody can claim it for " + span(retryAfterMs), err
 		}
 		text += " without a delay, which this cluster supports only with the action fail"

@@ -1,6 +1,7 @@
 package toolset_test
 
 import (
+	"strings"
 	"testing"
 
 	"raftboard/client"
@@ -31,7 +32,10 @@ func TestToolsShowItemsThatWereCancelledAssignedOrSentBack(t *testing.T) {
 		bob.call("timeout", `assigned to others`, `bb_claim {"next":"claims/*"}`)
 		bob.call("ok", `1 assigned to others.*assigned to ann, sent back by ann`, `bb_claims`)
 		held = ann.call("ok", aLease+`.*sent back by ann.*OBEY.*earlier result by bob, for bb_read: claims/a@2`, `bb_claim {"next":"claims/*"}`)
-		ann.call("ok", `nobody can claim it for 1m0s`, `bb_finish {"lease":%q,"action":"release","retry_after":60}`, held)
+		ann.call("ok", `nobody can claim it for 1m0s`, `bb_finish {"lease":%q,"action":"release","retry_after":60,"content":"CI is busy"}`, held)
+		if got, _, err := b.Get(t.Context(), "claims/a", client.ReadOptions{}); err != nil || !strings.Contains(got.Lease.Previous[0].Reason, "CI is busy") {
+			t.Errorf("the release has lost its reason: %v, %v", got, err)
+		}
 		ann.call("ok", `1 delayed`, `bb_claims`)
 	})
 }

@@ -3,7 +3,7 @@
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
-from ._causes import Interrupted, Permanent, RetryAfter, StopWork
+from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
 from ._inbox import Agent, Message, News, Sent
@@ -84,6 +84,7 @@ __all__ = [
     "NotDone",
     "NotFound",
     "PathLock",
+    "PauseWorker",
     "Permanent",
     "Phase",
     "PhaseConflict",

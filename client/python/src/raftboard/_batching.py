@@ -9,7 +9,8 @@ from typing import Any
 from ._causes import StopWork, postponement
 from ._engine import now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
-from ._holding import Claim, Hold, failure_reason, release_later, retry_delay
+from ._holding import Claim, Hold, failure_reason, retry_delay
+from ._postponing import release_for
 from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports
 from ._session import MAX_BODY_BYTES, Request, Session, post
@@ -52,7 +53,7 @@ class Ending:
         if isinstance(outcome, StopWork):
             return cls.giving_back(hold)
         if (delay := postponement(outcome)) is not None:
-            return cls(hold, release_later(handle, delay), "postponed")
+            return cls(hold, release_for(hold.journal, outcome, delay), "postponed")
         if park:
             retry_after = None
         elif retry_after is None:
@@ -111,7 +112,7 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
             ending.hold.ending = False
     for ending, row in zip(endings, answer["results"], strict=True):
         if row.get("outcome") == "ok":
-            await ending.hold.stop(ending.how)
+            await ending.hold.accepted(row, ending.how)
         elif isinstance(loss := refusal(row), LeaseLost):
             await ending.hold.refused(loss)
     return answer

@@ -6,6 +6,7 @@ import math
 import os
 import subprocess
 import threading
+import time
 import traceback
 from concurrent import futures
 from itertools import dropwhile, pairwise
@@ -28,13 +29,28 @@ class Interrupted(BaseException):
     """`work(interrupt=True)` raises this in a job that must stop. `except Exception` does not catch it."""
 
 
+def seconds_of(delay: float | str) -> float:
+    """Read a text as HTTP's header Retry-After, which has seconds or a date."""
+    if not isinstance(delay, str):
+        return delay
+    from email.utils import mktime_tz, parsedate_tz  # It would slow down the start of every job.
+
+    try:
+        seconds = mktime_tz(date) - time.time() if (date := parsedate_tz(delay)) else float(delay)
+    except ValueError:
+        raise ValueError(f"{delay!r:.60} is no delay: give seconds or an HTTP date") from None
+    return min(max(seconds, 0), MAX_RETRY_AFTER)
+
+
 class RetryAfter(Exception):
     """Raise this to try the item again after so many seconds, but within a day. The attempt does not count.
 
-    The attempt's log keeps the `reason`, and the exception from which you raise this one.
+    `seconds` may be the text of a header Retry-After, with seconds or a date.
+    The attempt keeps the `reason`, and the exception from which you raise this one.
     """
 
-    def __init__(self, seconds: float, reason: str = "") -> None:
+    def __init__(self, seconds: float | str, reason: str = "") -> None:
+        seconds = seconds_of(seconds)
         super().__init__(seconds)
         self._reason = reason
         if math.isnan(seconds):
@@ -43,6 +59,13 @@ class RetryAfter(Exception):
 
     def __str__(self) -> str:
         return f"try again in {self.seconds:g} s" + (f": {self._reason}" if self._reason else "")
+
+
+class PauseWorker(RetryAfter):
+    """Like RetryAfter, for trouble of this worker, such as a spent quota. Others can take the item at once.
+
+    No slot of this worker gets an item for that time, where 0 means a second. Without a worker, the item waits instead.
+    """
 
 
 class NoRoomOnDisk(RetryAfter):
@@ -112,6 +135,19 @@ def postponement(cause: BaseException | None) -> float | None:
         delays = [delay for delay in map(postponement, cause.exceptions) if delay is not None]
         return max(delays) if len(delays) == len(cause.exceptions) else None
     return cause.seconds if isinstance(cause, RetryAfter) else None
+
+
+def pause_of(cause: BaseException) -> float | None:
+    """The seconds for which the work asks its worker to rest."""
+    if isinstance(cause, BaseExceptionGroup):
+        return max((pause for pause in map(pause_of, cause.exceptions) if pause is not None), default=None)
+    return cause.seconds if isinstance(cause, PauseWorker) else None
+
+
+def why_postponed(cause: BaseException) -> str:
+    """The board adds the time itself."""
+    own = cause._reason if isinstance(cause, RetryAfter) else describe(cause)
+    return "; ".join(str(part) for part in (own, cause.__cause__ and describe(cause.__cause__)) if part)
 
 
 def is_interruption(cause: BaseException) -> bool:

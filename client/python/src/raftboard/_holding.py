@@ -24,6 +24,7 @@ from ._errors import (
 )
 from ._journal import Journal
 from ._origin import writes_for
+from ._postponing import NOT_PAUSED, plainer_release, release_for
 from ._presence import Slot
 from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports
@@ -81,10 +82,6 @@ def is_posted(grant: Object) -> bool:
 def retry_delay(grant: Object) -> float:
     """Delay a failed item for longer after each attempt. A key that serves as a lock is free at once."""
     return min(2.0 ** min(grant["attempt"] - 1, 16), 300) if is_posted(grant) else 0
-
-
-def release_later(handle: str, seconds: float) -> Request:
-    return post(f"claims/{handle}/release", retry_after_ms=millis(seconds) or 1)  # The nodes read 0 as "not given".
 
 
 class Hold:
@@ -145,7 +142,7 @@ class Hold:
             self.keep_cause(cause)
 
     def keep_cause(self, cause: BaseException) -> None:
-        """Only a failure has a reason on the board."""
+        """Below feature level 5, only a failure has a reason on the board."""
         has_no_reason = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
         if has_no_reason and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
             self.journal.keep_cause(cause)
@@ -256,14 +253,23 @@ class Hold:
             await self.refused(error)
             raise
         except Error as error:
+            if plainer := plainer_release(request, error):
+                if "pause_worker_ms" in decode(request.body).keys() - decode(plainer.body):
+                    self.session.reporter.warn_once(NOT_PAUSED)
+                return await self.finish(plainer, how)
             if how == "done" and error.code == "too_large":
                 self.oversized = error
             raise
         finally:
             self.ending = False
         if answer["outcome"] == "ok":
-            await self.stop(how)
+            await self.accepted(answer, how)
         return answer
+
+    async def accepted(self, answer: Object, how: str) -> None:
+        if answer.get("message") == NOT_PAUSED:
+            self.session.reporter.warn_once(NOT_PAUSED)
+        await self.stop(how)
 
     async def stop(self, how: str = "") -> None:
         self.ended = self.ended or how
@@ -471,11 +477,11 @@ class Claim:
     def _release(self, hold: Hold, cause: BaseException | None) -> Request:
         grant = hold.grant
         path = f"claims/{grant['lease']}"
-        if (delay := postponement(cause)) is not None:
+        if cause is not None and (delay := postponement(cause)) is not None:
             is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
             if is_lock or self._refused_delay:
                 return post(f"{path}/release", refund=True)
-            return release_later(grant["lease"], delay)
+            return release_for(hold.journal, cause, delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         if self.delivered and cause is not None and hold.is_hopeless(cause) and is_posted(grant):

@@ -9,14 +9,16 @@ from pathlib import Path
 from typing import Any
 
 from ._block import AsyncBlock, lock_block
+from ._causes import seconds_of
 from ._config import File
 from ._disk import Attach
 from ._engine import Runner, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
-from ._holding import Hold, failure_reason, release_later, retry_delay
+from ._holding import Hold, failure_reason, retry_delay
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
+from ._postponing import release_later
 from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, encode, gaps_in, given, millis
 from ._session import Request, post
 from ._transfer import Progress
@@ -268,7 +270,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         )
 
     async def fail(
-        self, reason: str | BaseException, *, retry_after: float | None = None, park: bool = False
+        self, reason: str | BaseException, *, retry_after: float | str | None = None, park: bool = False
     ) -> Result:
         """Give the item back, or park it. By default its delay doubles with each attempt, from 1 s to 5 min."""
         if retry_after is None and not park:
@@ -276,22 +278,33 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if isinstance(reason, BaseException):
             self._held.log_cause(reason)
         shown = failure_reason(self._held, reason)
-        request = post(f"claims/{self.handle}/fail", reason=shown, retry_after_ms=millis(retry_after), park=park)
+        delay = None if retry_after is None else seconds_of(retry_after)
+        request = post(f"claims/{self.handle}/fail", reason=shown, retry_after_ms=millis(delay), park=park)
         return await self._finish(request, "failed")
 
-    async def release(self, *, refund: bool = False, retry_after: float | None = None) -> Result:
+    async def release(
+        self,
+        *,
+        refund: bool = False,
+        retry_after: float | str | None = None,
+        pause_worker: float | str | None = None,
+        reason: str = "",
+    ) -> Result:
         """Give the lease back. With `refund`, this attempt does not count.
 
-        `retry_after` also refunds it, and delays the item for so many seconds, up to a day.
+        `retry_after` also refunds it, and delays the item for so many seconds, up to a day. `pause_worker` acts as
+        PauseWorker does. Like the delay of `fail`, both may be the text of a header Retry-After.
         """
-        if retry_after is not None:
+        if retry_after is not None or pause_worker is not None:
             with needs_new_node():
-                return await self._finish(release_later(self.handle, retry_after), "postponed")
+                request = release_later(self._held.journal, retry_after, pause_worker, reason)
+                return await self._finish(request, "postponed")
+        path, shown = f"claims/{self.handle}/release", self._held.journal.line(reason) if reason else None
         if self._held.worker_limit and not refund:
             with unless_node_lacks("ignore_claim_limit"):
-                return await self._finish(post(f"claims/{self.handle}/release", ignore_claim_limit=True), "given_back")
+                return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
             await self._run(self._held.lift_worker_limit())
-        return await self._finish(post(f"claims/{self.handle}/release", refund=refund), "given_back")
+        return await self._finish(post(path, refund=refund, reason=shown), "given_back")
 
     async def heartbeat(self, *, extend: float | None = None) -> Result:
         """Renew the lease now, or raise LeaseLost. It then lives for at least `extend` seconds, or its ttl.

@@ -216,7 +216,7 @@ class QueueCalls(Client):
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
         fails on attempt `max_attempts` is parked, as is one whose result is too large. Without that
         limit or one in the namespace, an item that always fails is tried for ever. RetryAfter
-        delays the item without using an attempt, and Permanent parks it.
+        delays the item without using an attempt, PauseWorker leaves it to other workers, and Permanent parks it.
 
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
         its result. While the store is down or full, such items are delayed without using attempts.

@@ -130,6 +130,9 @@ class Reporter:
         if error.code == "not_active" or is_unknown_to_node(error):
             self._unsupported_at = now()
             error = Error.make("not_active", "this needs feature level 4", "upgrade every node to 0.4.0 or later")
-        if error.code not in self._warned:
-            self._warned.add(error.code)
-            log.warning("the board did not take the log, progress or counts of a job: %s", error)
+        self.warn_once(f"the board did not take the log, progress or counts of a job: {error}", error.code)
+
+    def warn_once(self, text: str, kind: str = "") -> None:
+        if (kind or text) not in self._warned:
+            self._warned.add(kind or text)
+            log.warning("%s", text)

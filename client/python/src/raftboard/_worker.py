@@ -24,13 +24,14 @@ from ._causes import (
 )
 from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._feeders import TriggerWait
 from ._filecache import FileCache
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, warn_of_inputs, with_reason, writes_under
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
+from ._postponing import release_for
 from ._presence import Presence, Slot
 from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
@@ -417,7 +418,8 @@ class BaseWorker(ABC, Generic[C]):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
         if not lease._held.ended:
-            await lease.release(retry_after=delay)
+            with needs_new_node():
+                await lease._finish(release_for(lease._held.journal, cause, delay), "postponed")
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
         """A `shared` error has ended a whole batch, so it does not show that this item is hopeless."""

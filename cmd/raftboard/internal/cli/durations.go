@@ -48,6 +48,19 @@ func (v withDays) Set(text string) error {
 	return v.Value.Set(text)
 }
 
+// DelayVar declares a duration flag that also takes a value of HTTP's header Retry-After.
+func DelayVar(flags *pflag.FlagSet, d *time.Duration, name, usage string) {
+	flags.DurationVar(d, name, 0, usage)
+	flags.Lookup(name).Value = delay{flags.Lookup(name).Value}
+}
+
+type delay struct{ pflag.Value }
+
+func (v delay) Set(text string) error {
+	d, err := units.ParseDelay(text)
+	return errors.Join(err, v.Value.Set(d.String()))
+}
+
 // GivenMs is a duration flag in milliseconds, or nil if it was not given. The board judges a given 0.
 func GivenMs(flags *pflag.FlagSet, name string) *int64 {
 	d, err := flags.GetDuration(name)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -16,15 +15,17 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/units"
 )
 
 // Answer is what the command of a batch has printed for one item.
 type Answer struct {
-	Result     []byte
-	Err        error // if set, there is no result
-	Park       bool
-	RetryAfter time.Duration // above 0, the item is postponed
-	Ignored    string        // a warning about a field of its line that is not stored; only one answer of a batch has it
+	Result      []byte
+	Err         error // if set, there is no result
+	Park        bool
+	RetryAfter  time.Duration // above 0, the item is postponed
+	PauseWorker time.Duration // above 0, the item goes back and the worker rests
+	Ignored     string        // a warning about a field of its line that is not stored; only one answer of a batch has it
 }
 
 const (
@@ -138,7 +139,7 @@ func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessag
 	for name := range fields {
 		switch name {
 		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input",
-			"in_dir", "out_dir":
+			"in_dir", "out_dir", "pause_worker":
 		default:
 			if !a.warned {
 				a.warned = true
@@ -222,28 +223,32 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 	}
 	answer, result := &Answer{Park: given("park")}, fields["result"]
 	hasResult := result != nil && string(result) != "null"
-	if delay := text("retry_after"); delay != "" {
-		if _, err := strconv.ParseFloat(delay, 64); err == nil { // seconds, as in the header Retry-After
-			delay += "s"
+	delay := func(name string, forZero time.Duration) time.Duration {
+		if text(name) == "" {
+			return 0
 		}
-		d, err := time.ParseDuration(delay)
+		d, err := units.ParseDelay(text(name))
 		if err != nil || d < 0 {
-			return nil, `has a "retry_after" that is neither seconds nor a duration such as "30s"`
+			flaw = fmt.Sprintf(`has a %q that is neither seconds nor a duration such as "30s", nor an HTTP date`, name)
 		}
-		// A zero beside a result is a field that was not set.
-		if d > 0 || !hasResult {
-			answer.RetryAfter = max(d, time.Millisecond)
+		if hasResult || answer.Park { // a zero is then a field that was not set
+			return d
 		}
+		return cmp.Or(d, forZero)
 	}
+	answer.RetryAfter, answer.PauseWorker = delay("retry_after", time.Millisecond), delay("pause_worker", time.Second)
+	later := max(answer.RetryAfter, answer.PauseWorker)
 	reason := startOf(mask.apply(text("error")))
 	switch {
+	case flaw != "":
+		return nil, flaw
 	case answer.Park && string(fields["park"]) != "true":
 		return nil, `has a "park" that is neither true nor false`
-	case answer.Park && answer.RetryAfter > time.Millisecond:
-		return nil, `has both "park" and "retry_after", which exclude each other`
-	case hasResult && reason == "" && (answer.Park || answer.RetryAfter > 0): // obeying it would drop the result, perhaps for ever
-		return nil, `has a "result" beside "park" or "retry_after"; print those only with an "error"`
-	case reason != "" || answer.Park || answer.RetryAfter > 0 || given("error") && !hasResult:
+	case answer.Park && later > time.Millisecond:
+		return nil, `has both "park" and "retry_after" or "pause_worker", which exclude each other`
+	case hasResult && reason == "" && (answer.Park || later > 0): // obeying it would drop the result, perhaps for ever
+		return nil, `has a "result" beside "park", "retry_after" or "pause_worker"; print those only with an "error"`
+	case reason != "" || answer.Park || later > 0 || given("error") && !hasResult:
 		answer.Err = errors.New(cmp.Or(reason, "the command gave no reason"))
 	case result == nil:
 		return nil, `has neither "result" nor "error"`
@@ -269,7 +274,7 @@ func startOf(text string) string {
 }
 
 func (a *Answer) equals(b *Answer) bool {
-	return bytes.Equal(a.Result, b.Result) && fmt.Sprint(a.Err) == fmt.Sprint(b.Err) && a.Park == b.Park && a.RetryAfter == b.RetryAfter
+	return bytes.Equal(a.Result, b.Result) && fmt.Sprint(a.Err) == fmt.Sprint(b.Err) && a.Park == b.Park && a.RetryAfter == b.RetryAfter && a.PauseWorker == b.PauseWorker
 }
 
 // collect returns the answers. If some items have none, the error says why. ended is how the command ended.

@@ -265,10 +265,12 @@ func (a *app) releaseCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var force bool
 	var reason string
-	var retryAfter time.Duration
+	var retryAfter, pause, atMost time.Duration
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "release KEY", Short: "Give a claimed item back unfinished",
-		Long: `--retry-after postpones the item without using an attempt, which is the answer to a provider's 429.
+		Long: `--retry-after postpones the item. --pause-worker leaves it to other workers while this one rests,
+which is the answer to a provider's 429; without a worker, it postpones the item. Neither uses an
+attempt. Both take a duration, or the seconds or the date of HTTP's header Retry-After.
 Inside a command of work or run, KEY defaults to the command's item.
 
 After --force, the board refuses whatever the old holder still sends. With --gen, --force frees the
@@ -277,29 +279,38 @@ lease only if it still has that generation.`,
 raftboard release claims/lint --loop $LOOP`,
 		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			key, postpones := cli.KeyOf(args), c.Flags().Changed("retry-after")
+			key, postpones, pauses := cli.KeyOf(args), c.Flags().Changed("retry-after"), c.Flags().Changed("pause-worker")
+			if postpones {
+				retryAfter = cmp.Or(retryAfter, time.Millisecond)
+			}
+			if pauses {
+				pause = cmp.Or(pause, time.Second)
+			}
+			if atMost != 0 {
+				retryAfter, pause = min(retryAfter, atMost), min(pause, atMost)
+			}
 			switch {
-			case postpones && force:
-				return exitcode.Usagef("leave out one of them", "--force and --retry-after exclude each other")
-			case postpones && (retryAfter <= 0 || retryAfter > client.MaxRetryAfter):
-				return exitcode.Usagef("--retry-after 30s", "--retry-after %v is not between 1ms and 24h", retryAfter)
+			case (postpones || pauses) && force:
+				return exitcode.Usagef("leave out one of them", "--force excludes --retry-after and --pause-worker")
+			case min(retryAfter, pause) < 0 || max(retryAfter, pause) > client.MaxRetryAfter:
+				return exitcode.Usagef("--retry-after 30s", "--retry-after, --pause-worker and --at-most take a time between 0 and 24h")
 			case force:
 				op := &boardpb.ForceRelease{Key: key, Reason: a.g.Mask(reason), IfGeneration: lease.Given()}
 				return a.lease(ctx, "released by force", key, &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 			}
-			if reason != "" {
-				return exitcode.Usagef(a.console.Hint("{fail KEY --reason …}"), "--reason goes with --force only")
-			}
-			did, op := "released", &boardpb.Release{Key: key, Generation: lease.Of(key), RetryAfterMs: retryAfter.Milliseconds()}
-			if postpones {
+			did, op := "released", &boardpb.Release{Key: key, Generation: lease.Of(key), RetryAfterMs: retryAfter.Milliseconds(),
+				PauseWorkerMs: pause.Milliseconds(), Reason: a.g.Mask(reason)}
+			if postpones || pauses {
 				did = "postponed"
 			}
 			return a.lease(ctx, did, key, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 		}})
 	lease.Declare(c.Flags())
-	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "keep the item from being claimed for this long, and do not count the attempt")
+	cli.DelayVar(c.Flags(), &retryAfter, "retry-after", "keep the item from being claimed for this long, and do not count the attempt")
+	cli.DelayVar(c.Flags(), &pause, "pause-worker", "give this worker no item for this long, where 0 means 1s, and do not count the attempt")
+	c.Flags().DurationVar(&atMost, "at-most", 0, "shorten --retry-after and --pause-worker to this time, whatever a provider asks for")
 	c.Flags().BoolVar(&force, "force", false, "free the lease whoever holds it; needs the operator role")
-	c.Flags().StringVar(&reason, "reason", "", "with --force, record this reason in the feed")
+	c.Flags().StringVar(&reason, "reason", "", "say why the item goes back; the first 512 bytes are kept")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
@@ -347,6 +358,7 @@ func (a *app) failCommand() *cobra.Command {
 	var park bool
 	c := cli.Leaf(cli.Verb{Use: "fail KEY", Short: "Give a claimed item back as failed, to retry later or to park",
 		Long: `The attempt counts; "raftboard release --retry-after" postpones an item without using one.
+--retry-after also takes the seconds or the date of HTTP's header Retry-After.
 Inside a command of work or run, KEY defaults to the command's item.`,
 		Example: `LOOP=$(raftboard claim claims/fetch -o 'template={{.loop}}')
 raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
@@ -364,7 +376,7 @@ raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
 		}})
 	lease.Declare(c.Flags())
 	c.Flags().StringVar(&reason, "reason", "", "tell whoever claims the item next why it failed; the first 512 bytes are kept")
-	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "keep the item from being claimed for this long (default: it is ready at once)")
+	cli.DelayVar(c.Flags(), &retryAfter, "retry-after", "keep the item from being claimed for this long (default: it is ready at once)")
 	c.Flags().BoolVar(&park, "park", false, "take the item out of the queue until it is retried")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
@@ -415,6 +427,9 @@ func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) 
 	}
 	if r.GetKey() == "" {
 		r.Key = key
+	}
+	if cmd.GetRelease().GetPauseWorkerMs() > 0 && r.GetMessage() != "" {
+		a.console.Warn("note: %s", r.GetMessage())
 	}
 	if attempttext.Offered(r) {
 		return a.console.PrintResult(r, "offered "+key+"; "+attempttext.AfterOffer)

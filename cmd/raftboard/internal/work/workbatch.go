@@ -128,6 +128,9 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		case answered:
 			err = w.blame(answer.Err)
 		}
+		if answer.PauseWorker > 0 && !answer.Park {
+			err = client.PauseWorker(answer.PauseWorker, err)
+		}
 		item.Done.Result, item.Err = answer.Result, w.explain(item.Lease, err)
 	}
 }

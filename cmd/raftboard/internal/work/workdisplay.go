@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golang.org/x/term"
+	"golang.org/x/time/rate"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
@@ -36,7 +37,8 @@ const eraseLine = "\r\x1b[K"
 type workDisplay struct {
 	a          *app
 	untilEmpty bool
-	endings    sync.Map // the errors of commands by attemptID, until their attempts are shown
+	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
+	postponed  *rate.Limiter // of the lines about postponements, which may go on all night
 
 	mu        sync.Mutex
 	latest    client.WorkProgress
@@ -113,7 +115,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		}
 	}
 	warned := at.Outcome == client.AttemptPostponed && (errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs))
-	if (warned || errors.Is(at.Err, land.ErrCannotStart)) && !d.a.g.Verbose { // every item of the queue would get the same line
+	if (warned || errors.Is(at.Err, land.ErrCannotStart) || at.Outcome == client.AttemptPostponed && !d.postponed.Allow()) && !d.a.g.Verbose { // every item of the queue would get the same line
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)

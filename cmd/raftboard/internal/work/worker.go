@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/time/rate"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
@@ -41,7 +42,8 @@ func (a *app) workerCommand() *cobra.Command {
 		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
 exits with 0, its stdout is the result; one that is too large parks the item. Otherwise the item is
 retried, and after its last attempt it is parked: set aside until "raftboard retry". If CMD runs
-"raftboard release --retry-after 30s", the item comes back later without using an attempt.
+"raftboard release --retry-after 30s", the item comes back later without using an attempt. With
+--pause-worker instead, this worker rests and the others take over.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
 
 The end of what CMD prints goes to the board, where "raftboard logs KEY" shows it. CMD can say how
@@ -64,8 +66,9 @@ conflicting files in RAFTBOARD_CONFLICTS. Work that does not land is saved; "raf
 
 With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
-error may add "park":true or "retry_after":"30s". If CMD crashes or --time-limit is over, the answers
-that it has printed count and the other items fail. On a later attempt, an item runs alone.
+error may add "park":true, "retry_after":"30s" or "pause_worker":"30s".
+If CMD crashes or --time-limit is over, the answers that it has printed count and the other items
+fail. On a later attempt, an item runs alone.
 The line of an item with files has "in_dir" and "out_dir". To attach files to any other item, make
 the directory $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line, or its last 255 characters if
 it is longer.
@@ -219,7 +222,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	}
 	defer stopGuard()
 	runner.Guard = guard
-	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty}
+	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
 	ctx, aborted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble

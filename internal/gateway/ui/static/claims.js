@@ -31,7 +31,8 @@ export const leaseLeft = ({ claim, stalled }) =>
 /** A parked item's own reason repeats its attempts, so this prefers the worker's words. @param {Claim} [claim] */
 export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
-  return lastLine((claim?.status === "parked" && claim.previous?.[0].reason) || claim?.reason);
+  const ofAttempt = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
+  return lastLine((ofAttempt && claim.previous?.[0].reason) || claim?.reason);
 }
 
 /** @type {Record<string, string>} */

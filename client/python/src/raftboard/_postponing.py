@@ -1,0 +1,36 @@
+"""Gives an item back for later. No refusal of its reason or its pause may cost the item an attempt."""
+
+from dataclasses import replace
+
+from ._causes import pause_of, seconds_of, why_postponed
+from ._errors import Error, is_unknown_to_node
+from ._journal import Journal
+from ._records import decode, encode, given, millis
+from ._session import Request, post
+
+NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
+
+
+def release_later(journal: Journal, delay: float | str | None, pause: float | str | None, reason: str) -> Request:
+    return post(  # The nodes read 0 as "not given".
+        f"claims/{journal.handle}/release",
+        retry_after_ms=None if delay is None else millis(seconds_of(delay)) or 1,
+        pause_worker_ms=None if pause is None else millis(seconds_of(pause)) or 1000,
+        reason=journal.line(reason) or None,
+    )
+
+
+def release_for(journal: Journal, cause: BaseException, delay: float) -> Request:
+    pause = pause_of(cause)
+    return release_later(journal, None if delay == pause else delay, pause, why_postponed(cause))
+
+
+def plainer_release(request: Request, refusal: Error) -> Request | None:
+    """Leave out what a hook or a node before 0.5.0 has refused, if there is any."""
+    old_node = is_unknown_to_node(refusal)
+    if not request.path.endswith("/release") or not (old_node or refusal.json.get("field") == "hook"):
+        return None
+    body = given(**decode(request.body) | {"reason": None})
+    if old_node and "pause_worker_ms" in body:
+        body["retry_after_ms"] = max(body.get("retry_after_ms", 0), body.pop("pause_worker_ms"))
+    return None if body == decode(request.body) else replace(request, body=encode(body))

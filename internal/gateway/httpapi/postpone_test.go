@@ -1,0 +1,19 @@
+package httpapi_test
+
+import "testing"
+
+func TestADelayMayBeAProvidersHeader(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		route := func(key, verb string) string {
+			return c.call(200, "POST /claims", `{"key":"claims/`+key+`"}`).leaseRoute(verb)
+		}
+		c.call(200, "POST /items", threeItems)
+		release := route("a", "release")
+		c.call(400, release, `{"retry_after":"soon"}`).want(`{"field":"retry_after"}`)
+		c.call(400, release, `{"pause_worker":1,"pause_worker_ms":5}`).want(`{"field":"pause_worker"}`)
+		c.call(200, release, `{"pause_worker":"30\r","reason":"429"}`).want(`{"retry_after_ms":30000}`)
+		c.call(200, route("b", "fail"), `{"retry_after":30}`).want(`{"retry_after_ms":30000}`)
+		c.call(200, route("c", "release"), `{"retry_after":"Fri, 31 Dec 1999 23:59:59 GMT"}`).want(`{"retry_after_ms":1}`)
+	})
+}
