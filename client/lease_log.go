@@ -41,6 +41,7 @@ func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.work
 
 // Progress says how far the attempt is, without waiting for the board. The text is masked and cut to 512 bytes, and an
 // empty one leaves the last in place. Counts, such as tokens, are totals of this attempt, so a repeat adds nothing.
+// They are sent until the board has them, however the attempt ends. In a batch, each lease has its own.
 //
 // It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
 // report, if any. Below feature level 4 the board keeps no progress, which is no error.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/redraw"
 	"raftboard/internal/worker/workerlimit"
 )
 
@@ -49,12 +50,20 @@ func fitReasons(cmd *boardpb.Command) {
 }
 
 func fitReason(text string) string {
-	return cutText(strings.ReplaceAll(text, "\x00", ""), maxReason)
+	return cutText(withoutRedraws(strings.ReplaceAll(text, "\x00", "")), maxReason)
+}
+
+// withoutRedraws shortens an error that quotes a command's output and does not fit into a reason.
+func withoutRedraws(text string) string {
+	if len(text) <= maxReason {
+		return text
+	}
+	return redraw.Last(text)
 }
 
 // wordsOf is the text of an error for the board. Of a huge one it keeps both ends, because wrapping puts the root cause last.
 func (c *Client) wordsOf(err error) string {
-	text := c.safeText(err.Error())
+	text := withoutRedraws(c.safeText(err.Error()))
 	switch {
 	case strings.TrimSpace(text) == "":
 		for errors.Unwrap(err) != nil {

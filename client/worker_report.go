@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -125,7 +127,7 @@ func (l *Loop) flushLogs(ctx context.Context, leases ...*Lease) {
 	if errors.Is(context.Cause(ctx), ErrWorkEnded) { // it is the context of the lease that has just ended
 		ctx = context.WithoutCancel(ctx)
 	}
-	_ = l.b.reporter().Flush(ctx, logs...)
+	_ = l.b.flush(ctx, logs)
 }
 
 // closeLogs is flushLogs for all attempts of a loop that closes.
@@ -141,7 +143,7 @@ func (l *Loop) closeLogs(ctx context.Context) {
 	for _, log := range logs {
 		log.End()
 	}
-	_ = r.Flush(ctx, logs...)
+	_ = l.b.flush(ctx, logs)
 }
 
 func (w *worker) flushLogs() {
@@ -151,7 +153,20 @@ func (w *worker) flushLogs() {
 	}
 	ctx, cancel := w.callContext(closingTime)
 	defer cancel()
-	if err := r.Flush(ctx, r.Waiting(w)...); err != nil {
+	if err := w.b.flush(ctx, r.Waiting(w)); err != nil {
 		w.report(fmt.Errorf("the last output of some attempts has not reached the board: %w", err))
+	}
+}
+
+// flush gives up output at once in an outage. Budgets rest on counts, so for those it keeps trying for closingTime.
+func (b *Board) flush(ctx context.Context, logs []*joblog.Log) error {
+	for began := time.Now(); ; {
+		err := b.reporter().Flush(ctx, logs...)
+		if err == nil || !slices.ContainsFunc(logs, (*joblog.Log).HasUnsentCounts) {
+			return err
+		}
+		if !survivable(err) || time.Since(began) > closingTime || b.c.rest(ctx, time.Second/4) != nil {
+			return fmt.Errorf("their counts may be missing from sums and budgets: %w", err)
+		}
 	}
 }

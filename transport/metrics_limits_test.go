@@ -101,3 +101,34 @@ func TestMetricsAddUpTheBoardsBeyondFifty(t *testing.T) {
 		}
 	})
 }
+
+func TestMetricsHaveTheCountsOfJobsUnderABoundedNumberOfNames(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		registry := prometheus.NewRegistry()
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Metrics = registry }})
+		s, id := openSession(t, as(t, c, "w1", 0)), uint64(0)
+		do := func(cmd *boardpb.Command) *boardpb.Result {
+			id, cmd.Board = id+1, "default"
+			return s.apply(id, cmd)
+		}
+		loop := do(&boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{Nonce: "0123456789abcdef"}}}).Loop
+		for i := range 70 {
+			news := &boardpb.AttemptReport{Key: fmt.Sprint("claims/run/", i), Counts: []*boardpb.Count{{Name: "tokens", Value: 2}, {Name: fmt.Sprint("n", i)}}}
+			news.Generation = do(&boardpb.Command{Loop: loop, Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: news.Key}}}).Generation
+			do(&boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: []*boardpb.AttemptReport{news}}}})
+		}
+		families, err := registry.Gather()
+		got := map[string]float64{}
+		for _, family := range families {
+			for _, m := range family.Metric {
+				if family.GetName() == "raftboard_job_counts" {
+					got[m.Label[1].GetValue()] = m.Gauge.GetValue()
+				}
+			}
+		}
+		if err != nil || len(got) != 65 || got["tokens"] != 140 || got["(omitted)"] != 7 {
+			t.Errorf("got %v, %v", got, err)
+		}
+	})
+}

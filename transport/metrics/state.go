@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	fsmstate "raftboard/fsm/state"
+	"raftboard/internal/fsm/attemptreads"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
@@ -120,6 +121,9 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.gauge("raftboard_rev", "Commits of a board.", float64(view.Board(name).Rev()), "board", name)
 		o.board(name, t)
 		o.boardCounters(name, t)
+		for _, sum := range attemptreads.SumsOf(view.Board(name), "**") {
+			o.gauge("raftboard_job_counts", "What jobs have counted for the items on the board; at most 64 names.", sum.Value, "board", name, "name", sum.Name)
+		}
 	}
 	o.gauge("raftboard_fullest_board_ratio", "The largest share of max_board_bytes that an open board uses.", fullest)
 	if len(view.BoardNames()) > boardLabels {

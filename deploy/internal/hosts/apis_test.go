@@ -78,7 +78,7 @@ func openAIResponses(w io.Writer, t turn) {
 		item = object{"type": "custom_tool_call", "call_id": t.id, "name": "exec", "input": fmt.Sprintf(
 			"// @exec: {\"yield_time_ms\": 120000}\nconst r = await tools.%s(%s); text(r.content?.[0].text ?? r.output)", t.tool, asJSON(t.input))}
 	}
-	response := object{"id": "response"}
+	response := object{"id": "response", "usage": object{"input_tokens": 1, "output_tokens": 1, "total_tokens": 2}}
 	stream(w, object{"type": "response.created", "response": response}, object{"type": "response.output_item.done", "item": item},
 		object{"type": "response.completed", "response": response})
 }

@@ -55,6 +55,9 @@ var (
 	callID   = regexp.MustCompile(`call_\d+x\d+x`)
 )
 
+// providerError stands in place of a tool in a turn that the provider refuses.
+const providerError = "(error)"
+
 func (m *model) serve() (url string) {
 	server := httptest.NewServer(m)
 	m.t.Cleanup(func() {
@@ -76,6 +79,10 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		next = m.resume(ids[len(ids)-1], req)
 	} else if text := req.textAfter(""); isPrompt.MatchString(text) && (len(req.Tools) > len("[]") || req.Input != nil) {
 		next = m.start(text, req)
+	}
+	if next.tool == providerError {
+		http.Error(w, `{"error":{"type":"invalid_request_error","message":"no credit"}}`, http.StatusBadRequest)
+		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	answer(w, next)

@@ -79,6 +79,9 @@ func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) 
 			*printed, log.PrintedWallMs = logtail.End(piece), max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
 		}
 	}
+	if len(o.Output) == 0 && o.QuietMs > 0 && x.AtLevel(state.Level5) { // the job has only redrawn a progress bar
+		log.PrintedWallMs = max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
+	}
 	if len(fresh) > 0 && x.Settings().GetKeepLogs() {
 		log.Output = logtail.Append(log.Output, fresh...)
 	}

@@ -50,8 +50,8 @@ func queueRoutes() group {
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
 		"Rate":           "count:int per_ms:int",
-		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing" + files + marks,
-		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing" + files + marks,
+		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing sums?:{number}" + files + marks,
+		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing sums?:{number}" + files + marks,
 	}}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/model/fence"
@@ -280,6 +281,9 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 		line += " by " + item.Worker
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += " by " + strings.Join(item.BlockedBy, ", ")
+	}
+	if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // the progress of a held one follows
+		line += " (" + attempttext.Counts(item.Sums) + ")"
 	}
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {
 		line += " [" + marktext.Sentence(mark) + "]"

@@ -28,6 +28,10 @@ type Log struct {
 	lastSent  bool
 	behindAt  uint64 // the bytes printed when a report last had no room for all; 0: the last one had
 
+	barTimer *time.Timer // runs while the state of a progress bar is held back
+	barBytes int         // of the states that the log has got
+	redrawn  bool        // since the last report
+
 	fromStdout, completed bool // with both, the board has standard output as the result
 
 	// The details are sent whole, and the board keeps those that arrive last.
@@ -67,9 +71,32 @@ func (l *Log) print(stdout bool, p []byte) {
 	if len(p) == 0 {
 		return
 	}
-	l.write(stdout, p)
+	l.stream(stdout).bars.Write(p, func(final []byte) { l.write(stdout, final) })
+	if l.redrawn = l.holdsBars(); l.redrawn && l.barTimer == nil {
+		// The board cannot take a state back. So the pause doubles with each KiB, and a week of them fills half a log.
+		l.barTimer = time.AfterFunc(interval<<min(l.barBytes>>10, 20), func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.showBars()
+		})
+	}
 	l.printedAt, l.ended, l.shares = time.Now(), false, nil
 	l.changed()
+}
+
+// showBars logs the present state of the progress bars. It is called with l.mu held.
+func (l *Log) showBars() {
+	if l.barTimer != nil {
+		l.barTimer.Stop()
+	}
+	l.barTimer, l.redrawn = nil, false
+	for _, stdout := range []bool{true, false} {
+		if held := l.stream(stdout).bars.Flush(); len(held) > 0 {
+			l.barBytes += len(held)
+			l.write(stdout, held)
+			l.changed()
+		}
+	}
 }
 
 // Explain adds a line with the cause of the attempt's end, unless its readers see that cause already.
@@ -79,6 +106,7 @@ func (l *Log) Explain(cause string) {
 	if l.cause == cause {
 		return
 	}
+	l.showBars()
 	line := "raftboard: " + l.key + ": " + cause + "\n"
 	if l.cause = cause; l.shares != nil {
 		line = "raftboard: the output of this batch is in the log of " + l.shares.key + "\n" + line
@@ -129,6 +157,13 @@ func (l *Log) Progress(text string, counts map[string]float64) (fits bool) {
 	return true
 }
 
+// HasUnsentCounts tells whether the board has yet to acknowledge counts.
+func (l *Log) HasUnsentCounts() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.counts) > 0 && l.delivered < l.changes
+}
+
 // Refusal is the board's refusal of the latest report, or nil.
 func (l *Log) Refusal() *boardpb.Result {
 	l.mu.Lock()
@@ -156,6 +191,7 @@ func (l *Log) Share(other *Log) {
 func (l *Log) Copy(other *Log) {
 	list := l.r.link.Secrets()
 	other.mu.Lock()
+	other.showBars()
 	other.mask(list, false)
 	out, at, progress := other.output, other.printedAt, other.progress
 	other.mu.Unlock()
@@ -187,6 +223,7 @@ func (l *Log) End() {
 
 func (l *Log) end() {
 	if !l.ended {
+		l.showBars()
 		l.ended = true
 		l.changed()
 	}
@@ -216,13 +253,16 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	}
 	last := l.ended && changes == l.changes && !p.partial && (len(pieces) > 0 || l.offered && !l.lastSent)
 	withDetails := l.newDetails || l.riding > 0 && (l.progress != nil || len(l.counts) > 0)
-	if len(pieces) == 0 && !last && !withDetails && (!isResult || !l.offered) {
+	if len(pieces) == 0 && !last && !l.redrawn && !withDetails && (!isResult || !l.offered) {
 		return p
 	}
 	p.report = &boardpb.AttemptReport{Key: l.key, Generation: l.generation, Output: pieces, Last: last, StdoutIsResult: isResult}
 	if len(pieces) > 0 {
 		p.report.QuietMs, l.offered = time.Since(l.printedAt).Milliseconds(), true
+	} else if l.redrawn { // the job must not look as if it hung
+		p.report.QuietMs = max(1, time.Since(l.printedAt).Milliseconds())
 	}
+	l.redrawn = false
 	if withDetails {
 		p.details, p.report.Progress, l.newDetails = l.details, l.progress, false
 		for _, name := range slices.Sorted(maps.Keys(l.counts)) {

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/logtail"
+	"raftboard/internal/worker/redraw"
 	"raftboard/internal/worker/secrets"
 )
 
@@ -22,6 +23,7 @@ type stream struct {
 	written, taken uint64 // in the bytes of the job
 	end, sent      uint64 // in the bytes of the board
 	midLine        bool
+	bars           redraw.Filter // comes before all of these
 }
 
 // turn says how far one stream had got when the other went on.
@@ -37,7 +39,9 @@ func (o *output) stream(stdout bool) *stream {
 	return &o.stderr
 }
 
-func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 }
+func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 || o.holdsBars() }
+
+func (o *output) holdsBars() bool { return o.stdout.bars.Holds() || o.stderr.bars.Holds() }
 
 func (o *output) write(stdout bool, p []byte) {
 	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin+secrets.ColorBytes

@@ -26,7 +26,7 @@ const (
 	mostBudget               = boardpb.MaxReportBytes - 2*boardpb.LogTailBytes // so that one more log always fits
 	leastShare               = 256
 
-	// Of the ended attempts that wait, the older ones keep only their last words, and the oldest nothing.
+	// Of the ended attempts that wait, the older ones keep only their last words, and the oldest nothing, unless they have counts.
 	maxEndedBytes, lastWords, maxEnded = 8 << 20, 512, 8192
 )
 
@@ -237,7 +237,7 @@ func shed(due []candidate) []candidate {
 		}
 		l := c.log
 		l.mu.Lock()
-		if count, bytes = count+1, bytes+sizeOf(l.tail); count > maxEnded {
+		if count, bytes = count+1, bytes+sizeOf(l.tail); count > maxEnded && len(l.counts) == 0 {
 			l.returned(parcel{changes: l.changes}, true)
 			due[i].log = nil
 		} else if bytes > maxEndedBytes {

@@ -80,7 +80,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
 			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(), Gaps: lineage.Gaps(l),
-			InputMark: MarkOf(b, item.Input), ResultMark: MarkOf(b, item.Result),
+			InputMark: MarkOf(b, item.Input), ResultMark: MarkOf(b, item.Result), Sums: attemptreads.SumsOf(b, l.Key),
 		}
 		if len(row.InputAttachments) > 0 {
 			row.InputRef = versionRef(l.Key, item.Input.Version)
@@ -97,6 +97,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			}
 		}
 		out.Items = append(out.Items, row)
+		room.bytes += 48 * len(row.Sums) // the most that a count takes
 		if room.isFullAfter(row.InputMark, row.ResultMark) {
 			out.Next = l.Key
 			break

@@ -114,6 +114,7 @@ class BatchCalls(QueueCalls):
         time_limit: float | None = None,
         back_off_alone: bool = False,
         keep_failed: bool = False,
+        capture_output: bool = False,
     ) -> WorkSummary:
         """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
 
@@ -132,7 +133,8 @@ class BatchCalls(QueueCalls):
             results = function(leases)
             if not inspect.isawaitable(results):
                 raise StopWork("AsyncBoard.work_batch needs an async function: use Board for a plain one")
-            return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
+            with leases[0]._held.journal.capturing(capture_output):
+                return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         worker = BatchWorker(
             self,

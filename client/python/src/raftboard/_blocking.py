@@ -242,6 +242,7 @@ class Board(Client):
         time_limit: float | None = None,
         back_off_alone: bool = False,
         keep_failed: bool = False,
+        capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
         threads = JobThreads(interrupt)
@@ -249,7 +250,7 @@ class Board(Client):
         in_own_thread = concurrency > 1 or bool(time_limit) or interrupt
 
         async def call(lease: AsyncLease) -> Any:
-            job = partial(function, Lease(lease))
+            job = lease._held.journal.capturing(capture_output)(partial(function, Lease(lease)))
             result = threads.run(job, lease._held) if in_own_thread else job()
             if inspect.iscoroutine(result):
                 result.close()
@@ -289,6 +290,7 @@ class Board(Client):
         time_limit: float | None = None,
         back_off_alone: bool = False,
         keep_failed: bool = False,
+        capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
         threads = JobThreads(interrupt)
@@ -302,7 +304,8 @@ class Board(Client):
             return returned_for(leases, results)  # A generator does its work only now.
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
-            return threads.run(partial(job, leases), BatchJob(leases)) if in_own_thread else job(leases)
+            run = leases[0]._held.journal.capturing(capture_output)(partial(job, leases))
+            return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
         worker = BatchWorker(
             self._async,

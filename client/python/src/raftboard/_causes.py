@@ -1,6 +1,7 @@
 """Tells a failure of the work, which uses up an attempt, from an interruption, which does not."""
 
 import asyncio
+import contextlib
 import inspect
 import math
 import os
@@ -110,7 +111,7 @@ def describe(cause: BaseException) -> str:
 def job_frames(stack: traceback.StackSummary) -> traceback.StackSummary:
     """Leave out the frames of the worker that lead to the job."""
     packages = (os.path.dirname(file) + os.sep for file in (__file__, asyncio.__file__, futures.__file__))
-    worker = (threading.__file__, *packages)
+    worker = (threading.__file__, contextlib.__file__, *packages)
     return traceback.StackSummary(dropwhile(lambda frame: frame.filename.startswith(worker), stack))
 
 

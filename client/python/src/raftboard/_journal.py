@@ -6,15 +6,20 @@ import math
 import re
 import sys
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ._capture import printing_to
 from ._causes import describe, is_clean_exit, job_traceback
+from ._config import setting
 from ._engine import now
-from ._masking import masked, secrets_in_environment
+from ._masking import masked, secrets_in_environment, settled
 from ._records import Object, given
+from ._redraw import Rows
 
 if TYPE_CHECKING:
     from ._session import Session
@@ -44,6 +49,8 @@ class Journal:
         self.closed_at = math.inf
         self._lock = threading.RLock()  # A signal handler may log.
         self._tail = bytearray()
+        self._rows, self._rows_shown, self._rows_due = Rows(), 0, False
+        self._unsettled = ""  # It may be the start of a secret.
         self._printed = self._sent = 0
         self._printed_at = 0.0
         self._progress: str | None = None
@@ -68,7 +75,10 @@ class Journal:
 
     def line(self, text: str) -> str:
         """Mask before cutting, or the start of a secret would stay."""
-        return self._masked(text.replace("\0", ""))[:MAX_LINE_BYTES].decode(errors="ignore")
+        data, rows = self._masked(text.replace("\0", "")), Rows()
+        if len(data) > MAX_LINE_BYTES:
+            data = (rows.write(data.decode()) + rows.flush()).encode()
+        return data[:MAX_LINE_BYTES].decode(errors="ignore")
 
     def write(self, text: str) -> None:
         if self._carrier:
@@ -76,13 +86,45 @@ class Journal:
         elif self.to_stderr:
             sys.stderr.write(self._masked(text).decode())
         elif self._session.config.send_logs:
-            data = self._masked(text)
             with self._lock:
                 self._printed_at = now()
-                self._printed += len(data)
-                self._tail += data[-TAIL_BYTES:]
-                del self._tail[:-TAIL_BYTES]
+                self._add(self._rows.write(text))
+                self._changes += bool(self._rows)  # A job that only redraws a bar must not look as if it hung.
+                if self._rows and not self._rows_due:
+                    # The board cannot take a state of a bar back, so the pause doubles with each KiB of them.
+                    self._rows_due, loop = True, self._session.engine.loop
+                    loop.call_soon_threadsafe(loop.call_later, 2 ** min(self._rows_shown >> 10, 20), self.show_rows)
             self._announce()
+
+    def _add(self, text: str, last: bool = False) -> int:
+        if not (text := self._unsettled + text):
+            return 0
+        end = len(text) if last else settled(text, (*self._secrets, self._session.token))
+        data, self._unsettled = self._masked(text[:end]), text[end:]
+        self._printed += len(data)
+        self._tail += data[-TAIL_BYTES:]
+        del self._tail[:-TAIL_BYTES]
+        return len(data)
+
+    def show_rows(self, last: bool = False) -> None:
+        with self._lock:
+            self._rows_due = False
+            self._rows_shown += self._add(self._rows.flush(), last)
+        self._announce()
+
+    @contextmanager
+    def capturing(self, enabled: bool) -> Iterator[None]:
+        def write(text: str) -> None:
+            if self.closed_at == math.inf:  # A task that the job has started may go on to serve others.
+                self.write(text)
+
+        try:
+            with printing_to(write if enabled else None):
+                yield
+        finally:
+            if self._rows or self._unsettled:
+                self.write("\n")
+                self.show_rows(last=True)
 
     def write_cause(self, cause: BaseException, prefix: str = "") -> None:
         """Log an exception once, however many handlers and items of a batch it passes."""
@@ -131,7 +173,18 @@ class Journal:
                 raise ValueError(f"an item has at most {MAX_COUNT_NAMES} counts: use fewer names")
             self._changes += (shown, totals) != (self._progress, self._counts)
             self._progress, self._counts = shown, totals
+            self._note_counts({name: totals[name] for name in counts}, stored=False)
         self._announce()
+
+    def _note_counts(self, counts: Mapping[str, float], *, stored: bool) -> None:
+        """The `raftboard work` that has started this process delivers the counts that the process leaves unsent."""
+        if self.to_stderr and counts and (top := Path(setting(None, "IN")).parent).name.startswith("raftboard-files-"):
+            with suppress(OSError), open(top / "counts", "a") as file:  # This process sends them too.
+                file.writelines(f"{self._grant['key']} {name} {total} {stored}\n" for name, total in counts.items())
+
+    @property
+    def has_unsent_counts(self) -> bool:
+        return bool(self._counts) and self.has_changes
 
     def continue_at(self, offset: int) -> None:
         self._printed = self._sent = offset
@@ -153,7 +206,7 @@ class Journal:
 
     def close(self, *, last: bool) -> None:
         self.closed_at, self._last, self._cause = now(), last, None
-        self._announce()
+        self.show_rows(last=True)
 
     @property
     def _has_text(self) -> bool:
@@ -197,7 +250,8 @@ class Journal:
             offset, data = self._printed - unsent, self._tail[len(self._tail) - unsent :][:room]
             if self.unsent_bytes:
                 json["output"] = [{"offset": offset, "data": base64.b64encode(data).decode()}]
-                json["quiet_ms"] = int((now() - self._printed_at) * 1000)
+            if self.unsent_bytes or self._rows:
+                json["quiet_ms"] = math.ceil((now() - self._printed_at) * 1000)
             if self._tail:
                 json["last"] = (ending or self._last) and len(data) == unsent
             if self._carrier and self._carrier._has_text:
@@ -208,6 +262,7 @@ class Journal:
         with self._lock:
             self._sent, self._changes_sent = max(self._sent, report.end), max(self._changes_sent, report.changes)
             self._last_sent |= report.json.get("last", False)
+            self._note_counts(report.json.get("counts", {}), stored=True)
 
 
 class _JobLogger(logging.Logger):
@@ -219,6 +274,10 @@ class _JobLogger(logging.Logger):
         self.parent = parent
         self.propagate = not journal.to_stderr  # The program's own handler would print each line again.
         self.addHandler(_JournalHandler(journal))
+
+    def handle(self, record: logging.LogRecord) -> None:
+        with printing_to(None):  # The program's own handler would print the line into the log once more.
+            super().handle(record)
 
     def isEnabledFor(self, level: int) -> bool:
         """The inherited method has a cache, which `setLevel` clears only for known loggers."""

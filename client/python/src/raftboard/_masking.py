@@ -71,3 +71,12 @@ def masked(text: str, secrets: Collection[str]) -> str:
             parts += [text[shown_from:start], MASK]
         shown_from = max(shown_from, end)
     return "".join(parts) + text[shown_from:]
+
+
+def settled(text: str, secrets: Collection[str]) -> int:
+    """Where the end of a text begins that may become a secret with the next write, or is one."""
+    if text.endswith("\n"):
+        return len(text)
+    starts = (n for secret in secrets for n in range(len(secret) + 1) if text.endswith(secret[:n]))
+    end = len(text) - max(starts, default=0)
+    return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0  # It must not cut another.

@@ -209,6 +209,7 @@ class QueueCalls(Client):
         time_limit: float | None = None,
         back_off_alone: bool = False,
         keep_failed: bool = False,
+        capture_output: bool = False,
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
 
@@ -231,6 +232,7 @@ class QueueCalls(Client):
 
         A worker that fails several items in a row backs off if another does better, or with `back_off_alone`.
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.
+        With `capture_output`, what a job writes to `sys.stdout` and `sys.stderr` also goes to its attempt's log.
 
         If the function calls `sys.exit(2)`, or awaits a task that was cancelled, the attempt fails and the worker
         goes on. After `sys.exit(0)` or another BaseException, the attempt fails and `work` raises that exception.
@@ -248,7 +250,8 @@ class QueueCalls(Client):
             result = function(lease)
             if not inspect.isawaitable(result):
                 raise StopWork("AsyncBoard.work needs an async function: use Board for a plain one")
-            return await run_until_halted(result, lease._held)
+            with lease._held.journal.capturing(capture_output):
+                return await run_until_halted(result, lease._held)
 
         worker = Worker(
             self,

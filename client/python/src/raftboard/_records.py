@@ -270,6 +270,11 @@ class ItemResult(Record):
         return gaps_in(self.json)
 
     @property
+    def sums(self) -> dict[str, float]:
+        """What all attempts at the item have counted, by name."""
+        return dict(self.json.get("sums", {}))
+
+    @property
     def input_attachments(self) -> list[Attachment]:
         """The files with which the item was posted."""
         return attachments_in(self.json, "input_attachments", self.json.get("input_ref", ""))

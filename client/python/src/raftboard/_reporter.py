@@ -14,7 +14,8 @@ from ._records import Object
 REPORT_EVERY = 1.0
 WHILE_OFF_EVERY = 10.0  # A board that keeps no output still shows when a job last printed.
 TRY_AGAIN_AFTER = 60.0  # The cluster may be upgraded meanwhile, or the board may begin to keep output.
-GIVE_UP_AFTER = 600.0  # For so long, the last words of an attempt wait for the end of an outage.
+GIVE_UP_AFTER = 600.0  # For so long, the last words of an attempt wait for the end of an outage. Counts wait on.
+LAST_COUNTS_TIME = 60.0  # For so long, a worker that stops waits for the board to take its counts.
 MAX_REPORTS = 1024
 LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10
 
@@ -58,6 +59,14 @@ class Reporter:
                 while any(journal.has_news for journal in journals) and await self._round():
                     pass
 
+    async def flush_counts(self) -> None:
+        """Wait for the regular reports to deliver the counts of ended attempts, because budgets rest on them."""
+        deadline = now() + LAST_COUNTS_TIME
+        while any(journal.has_unsent_counts and journal.closed_at < math.inf for journal in self._line.copy()):
+            if now() > deadline:
+                return log.warning("the counts of some attempts have not reached the board, so its sums may lack them")
+            await asyncio.sleep(0.1)
+
     def riders(self, journals: Iterable[Journal]) -> list[Report]:
         """Make the reports that go with a request which ends these attempts."""
         if now() - self._unsupported_at < TRY_AGAIN_AFTER:
@@ -99,7 +108,8 @@ class Reporter:
                 if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
                     await self._post(reports)
             except (Unavailable, RateLimited):  # The renewals report an outage.
-                self._settle(report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
+                old = (report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
+                self._settle(report for report in old if not report.journal.has_unsent_counts)
                 return False
             except Error as error:
                 self._refused(error)

@@ -187,6 +187,7 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _leave(self) -> None:
         await asyncio.gather(self._session.reporter.flush(self._session.config.timeout), self._presence.close())
+        await self._session.reporter.flush_counts()
 
     def _terminate(self) -> Coro[None]:
         self._stopped = True

@@ -29,6 +29,7 @@ const (
 
 type resultFlags struct {
 	order                  string
+	sums                   []string
 	all, inputColumns, bom bool
 	follow, untilEmpty     bool
 	count                  uint
@@ -98,6 +99,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.StringVar(&f.order, "order", orderByKey, "the order of the items: key or posted")
 	fs.BoolVar(&f.all, "all", false, "also print unfinished and cancelled items, with their status and reason")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
+	fs.StringSliceVar(&f.sums, "sums", nil, "give the counts with these `names` a column each in a table or CSV; JSON always has them all")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
 	fs.DurationVar(&f.wait, "wait", 0, "first wait up to this long for the items to end (default: do not wait)")
 	fs.BoolVar(&f.follow, "follow", false, "keep running, and print each item as it finishes")
@@ -290,6 +292,9 @@ func (a *app) newResultRows(f resultFlags) resultRows {
 	if f.all {
 		columns = append(columns, "STATUS", "REASON")
 	}
+	for _, name := range f.sums {
+		columns = append(columns, strings.ToUpper(name))
+	}
 	return resultRows{a.newRowStream(columns...), f}
 }
 
@@ -318,6 +323,7 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	if r.flags.all {
 		cells = append(cells, item.Status.Word(), reasonOf(item))
 	}
+	cells = append(cells, sumCells(item, r.flags.sums)...)
 	if item.Landing != nil { // a stream may have printed its header already, so the cell explains itself
 		r.table.Columns = append(r.table.Columns[:len(cells)], render.Column{Head: "CHANGES"})
 		cells = append(cells, attempttext.Landing(item.Landing, attempttext.FewFiles))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/cli"
@@ -125,6 +126,9 @@ func (s *resultSheet) printHeader() error {
 	if s.files {
 		last = append(last, "input_attachments", "attachments")
 	}
+	for _, name := range s.flags.sums {
+		last = append(last, "sums."+name)
+	}
 	taken := map[string]bool{"": true, "key": true}
 	for _, name := range slices.Concat(s.inputs.whole(), s.results.whole(), last) {
 		taken[name] = true
@@ -165,7 +169,18 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 			row = append(row, render.CSVText(strings.Join(transfer.Names(files), "\n")))
 		}
 	}
-	return s.out.CSVRow(row)
+	return s.out.CSVRow(append(row, sumCells(item, s.flags.sums)...))
+}
+
+// sumCells leaves the cell of a count empty if no attempt has reported it.
+func sumCells(item *wirepb.ItemResult, names []string) []string {
+	cells := make([]string, len(names))
+	for _, sum := range item.Sums {
+		if i := slices.Index(names, sum.Name); i >= 0 {
+			cells[i] = strconv.FormatFloat(sum.Value, 'f', -1, 64)
+		}
+	}
+	return cells
 }
 
 func hasFiles(item *wirepb.ItemResult) bool {

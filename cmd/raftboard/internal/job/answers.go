@@ -16,6 +16,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/units"
+	"raftboard/internal/worker/redraw"
 )
 
 // Answer is what the command of a batch has printed for one item.
@@ -25,7 +26,8 @@ type Answer struct {
 	Park        bool
 	RetryAfter  time.Duration // above 0, the item is postponed
 	PauseWorker time.Duration // above 0, the item goes back and the worker rests
-	Ignored     string        // a warning about a field of its line that is not stored; only one answer of a batch has it
+	Counts      json.RawMessage
+	Ignored     string // a warning about a field of its line that is not stored; only one answer of a batch has it
 }
 
 const (
@@ -49,9 +51,10 @@ type answers struct {
 }
 
 type answered struct {
-	*Answer        // nil until a line answers
-	line    int    // that answered
-	flaw    string // of the first line that names the item and does not answer
+	*Answer                 // nil until a line answers
+	line    int             // that answered
+	flaw    string          // of the first line that names the item and does not answer
+	counts  json.RawMessage // of the last line that has any; they were spent even if its answer is flawed
 }
 
 func newAnswers(keys []string, log Log) *answers {
@@ -91,6 +94,9 @@ func (a *answers) endLine() {
 	var key string
 	named := json.Unmarshal(fields["key"], &key) == nil
 	item := a.items[key]
+	if item != nil && fields["counts"] != nil {
+		item.counts = fields["counts"]
+	}
 	var answer *Answer
 	switch {
 	case overlong && item != nil:
@@ -139,7 +145,7 @@ func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessag
 	for name := range fields {
 		switch name {
 		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input",
-			"in_dir", "out_dir", "pause_worker":
+			"in_dir", "out_dir", "pause_worker", "counts":
 		default:
 			if !a.warned {
 				a.warned = true
@@ -266,7 +272,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 
 // startOf words the start of an error's text for a reason.
 func startOf(text string) string {
-	text = render.Safe(strings.Join(strings.Fields(string(dropTerminalCodes([]byte(text)))), " "))
+	text = render.Safe(strings.Join(strings.Fields(string(dropTerminalCodes([]byte(redraw.Last(text))))), " "))
 	if len(text) > reasonBytes {
 		return strings.ToValidUTF8(text[:reasonBytes], "") + "…"
 	}
@@ -283,9 +289,10 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 	for key, item := range a.items {
 		switch {
 		case item.Answer != nil:
+			item.Counts = item.counts
 			all[key] = *item.Answer
 		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
-			all[key] = Answer{Err: errors.New(item.flaw)}
+			all[key] = Answer{Err: errors.New(item.flaw), Counts: item.counts}
 		}
 	}
 	const unanswered = "the command printed no answer for the item"

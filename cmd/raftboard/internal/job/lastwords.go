@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/state"
+	"raftboard/internal/worker/redraw"
 )
 
 const (
@@ -26,20 +27,28 @@ func (m Mask) apply(text string) string {
 }
 
 // tail keeps the end of a stream.
-type tail []byte
+type tail struct {
+	end  []byte
+	bars redraw.Filter
+}
 
 func (t *tail) Write(p []byte) (int, error) {
-	if len(*t) > 2*tailBytes {
-		*t = append((*t)[:0], (*t)[len(*t)-tailBytes:]...)
-	}
-	*t = append(*t, p[max(0, len(p)-tailBytes):]...)
+	t.bars.Write(p, t.add)
 	return len(p), nil
 }
 
+func (t *tail) add(p []byte) {
+	if len(t.end) > 2*tailBytes {
+		t.end = append(t.end[:0], t.end[len(t.end)-tailBytes:]...)
+	}
+	t.end = append(t.end, p[max(0, len(p)-tailBytes):]...)
+}
+
 // words puts the end on one line that is safe to show. Of a progress bar it keeps the last state.
-func (t tail) words(mask Mask) string {
+func (t *tail) words(mask Mask) string {
+	t.add(t.bars.Flush())
 	var lines []string
-	for line := range strings.Lines(mask.apply(string(t[max(0, len(t)-tailBytes):]))) {
+	for line := range strings.Lines(mask.apply(string(t.end[max(0, len(t.end)-tailBytes):]))) {
 		for _, drawn := range slices.Backward(strings.Split(line, "\r")) {
 			if drawn = strings.TrimSpace(string(appendLine(nil, []byte(drawn)))); drawn != "" {
 				lines = append(lines, drawn)

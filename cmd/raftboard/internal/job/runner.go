@@ -79,8 +79,8 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	err := r.execute(ctx, value, env, to, stderr)
 	said.lines.flush()
 	stderr.lines.flush()
-	if !r.RequireFinish {
-		said.end = stdout.data
+	if err != nil {
+		_, _ = said.end.Write(stdout.data)
 	}
 	addLastWords(err, said.end, stderr.end, log.Mask)
 	switch {

@@ -29,7 +29,7 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, urls *nodeURLs, requi
 		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
 	}
 	handle := handleOf(held)
-	env = append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+handle.Loop, "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
+	env = append(a.jobEnv(), "RAFTBOARD_LOOP="+handle.Loop, "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", held.Depth()), "RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		"RAFTBOARD_TAKES_COMPLETION=true", // see job.LeaveCompletion; a job's Python client may be newer than its worker
@@ -43,11 +43,16 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, urls *nodeURLs, requi
 // because inherited ones would belong to the item of an outer worker.
 func (a *app) batchEnv(ctx context.Context, leases []*client.Lease, urls *nodeURLs) []string {
 	shallowest := slices.MinFunc(leases, func(a, b *client.Lease) int { return a.Depth() - b.Depth() })
-	return urls.addTo(ctx, append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
+	return urls.addTo(ctx, append(a.jobEnv(), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", shallowest.Depth()), "RAFTBOARD_BATCH_ITEM="+shallowest.Key(),
 		batchVariable+"="+listAttempts(leases), slotEnv(leases[0]),
 		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
 		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", warningsVariable+"=", cli.ReleaseParksVariable+"=false"))
+}
+
+// jobEnv keeps Python from holding back output, which a stopped job would lose. The user's own value comes later, and wins.
+func (a *app) jobEnv() []string {
+	return append([]string{"PYTHONUNBUFFERED=1"}, a.g.ConnectionEnv()...)
 }
 
 const slotVariable = "RAFTBOARD_SLOT"

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 )
@@ -21,10 +23,11 @@ func (a *app) progressCommand() *cobra.Command {
 	var counts []string
 	c := cli.Leaf(cli.Verb{Use: "progress [TEXT]", Short: "Say how far a job is, from inside a command of work or run",
 		Long: `claims, why and the dashboard show the newest TEXT. A count, such as of tokens, is the total of this
-attempt so far, so a repeat adds nothing. In a batch, the counts go to its first item.
+attempt so far, so a repeat adds nothing. In a batch, the counts go to its first item; to count
+for each item, put "counts" into its answer.
 
 It prints nothing on stdout, which is the job's result. If the board does not store the progress, as
-during an outage, it warns and still exits with 0.`,
+during an outage, it warns and still exits with 0. The worker then delivers the counts.`,
 		Example: `raftboard run --claim claims/train -- raftboard progress 'epoch 3 of 10' --count tokens=5200`,
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
@@ -38,8 +41,16 @@ during an outage, it warns and still exits with 0.`,
 			if reports[0].Counts, err = parseCounts(counts); err != nil {
 				return err
 			}
-			if err := a.report(ctx, args, reports); err != nil && ctx.Err() == nil {
+			// The note comes first, because the job may be stopped while this waits.
+			in := cli.Getenv("RAFTBOARD_IN")
+			noted := len(counts) > 0 && job.NoteCounts(in, reports[0], false) == nil
+			switch err := a.report(ctx, args, reports); {
+			case noted && exitcode.From(err) == exitcode.Unavailable:
+				a.console.Warn("warning: the progress was not stored, so the worker will deliver its counts: %s", cli.Plain(a.console.ErrorText(err)))
+			case err != nil && ctx.Err() == nil:
 				a.console.WarnOfLoss("warning: the progress was not stored: %s", cli.Plain(a.console.ErrorText(err)))
+			case noted && err == nil:
+				_ = job.NoteCounts(in, reports[0], true) // otherwise the worker repeats them, which adds nothing
 			}
 			return ctx.Err()
 		}})
@@ -67,6 +78,22 @@ func (a *app) report(ctx context.Context, text []string, reports []*boardpb.Atte
 		}
 	}
 	return err
+}
+
+// confirmCounts gives the counts that run has taken over as much time as a worker that stops does.
+func (a *app) confirmCounts(ctx context.Context, held *client.Lease, counts map[string]float64) {
+	if len(counts) == 0 {
+		return
+	}
+	report := &boardpb.AttemptReport{Key: held.Key(), Generation: held.Generation()}
+	for name, total := range counts {
+		report.Counts = append(report.Counts, &boardpb.Count{Name: name, Value: total})
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if _, err := held.Loop().Board().Report(ctx, report); err != nil {
+		a.console.WarnOfLoss("warning: sums and budgets may lack the counts of %s: %v", held.Key(), err)
+	}
 }
 
 func parseCounts(flags []string) (counts []*boardpb.Count, err error) {

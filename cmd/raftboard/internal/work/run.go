@@ -169,7 +169,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 	var exit *job.ExitError
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
+	stopCounts := job.ForwardCounts(files.in, lease)
 	err = cli.AwaitChild(ctx, running, process)
+	defer a.confirmCounts(ctx, lease, stopCounts())
 	stop()
 	if err := relay.Finish(process, err); err != nil {
 		a.console.WarnOfLoss("warning: the command's background processes lose their output; redirect it, or give --no-logs: %v", err)

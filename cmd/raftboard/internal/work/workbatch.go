@@ -2,8 +2,10 @@ package work
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -112,12 +114,17 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
 	env := append(w.batchEnv(running, leases, w.urls), dirs.Env()...)
+	stopCounts := job.ForwardCounts(dirs.In(), leases[0])
 	answers, failure := w.runner.RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))
+	stopCounts()
 	failure = w.blame(failure)
 	for _, item := range given {
 		answer, answered := answers[item.Lease.Key()]
 		if answer.Ignored != "" {
 			w.display.sayLost(prefix + answer.Ignored)
+		}
+		if err := count(item.Lease, answer.Counts); err != nil {
+			w.display.sayLost(fmt.Sprintf("warning: a count of %s was not stored: %v", item.Lease.Key(), err))
 		}
 		err := failure
 		switch {
@@ -133,6 +140,22 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		}
 		item.Done.Result, item.Err = answer.Result, w.explain(item.Lease, err)
 	}
+}
+
+// count reports the counts of an answer one by one, so that a bad one costs neither the others nor the result.
+func count(lease *client.Lease, counts json.RawMessage) (err error) {
+	var totals map[string]any
+	if counts != nil && json.Unmarshal(counts, &totals) != nil {
+		return errors.New(`"counts" must be an object such as {"tokens":52}`)
+	}
+	for name, total := range totals {
+		if n, isNumber := total.(float64); isNumber {
+			err = cmp.Or(lease.Progress("", map[string]float64{name: n}), err)
+		} else if total != nil {
+			err = fmt.Errorf("%.40q is not a number", name)
+		}
+	}
+	return err
 }
 
 // batchContext ends when the command of a batch must be stopped: on an abort, at the time limit, or once none of its

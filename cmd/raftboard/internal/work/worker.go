@@ -66,7 +66,8 @@ conflicting files in RAFTBOARD_CONFLICTS. Work that does not land is saved; "raf
 
 With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
-error may add "park":true, "retry_after":"30s" or "pause_worker":"30s".
+error may add "park":true, "retry_after":"30s" or "pause_worker":"30s". Any answer may add what its
+item has used, as in "counts":{"tokens":52}.
 If CMD crashes or --time-limit is over, the answers that it has printed count and the other items
 fail. On a later attempt, an item runs alone.
 The line of an item with files has "in_dir" and "out_dir". To attach files to any other item, make
@@ -337,6 +338,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place
 	if w.runner.Prompt {
 		input = append(promptFor(ctx, lease, input, w.runner.Instruction), place.Rules+files.prompt()...)
 	}
+	defer job.ForwardCounts(files.in, lease)()
 	runner := *w.runner
 	runner.Dir = place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)

@@ -1,0 +1,62 @@
+"""Takes the old states of progress bars out of a job's output, so that they push no useful line out of its log."""
+
+import re
+
+MAX_ROWS, MAX_ROW_LENGTH = 100, 4 << 10  # What is larger passes as ordinary output.
+
+_CONTROL = re.compile(r"(\x1b\[[0-?]{0,32}[@-~]|\x1b[78]|[\r\n\b])")
+
+
+class Rows:
+    """Holds the unfinished line, and the rows above it to which the cursor has returned."""
+
+    def __init__(self) -> None:
+        self._rows, self._row = [""], 0
+        self._lines = 0  # That have ended since the cursor last moved up.
+        self._back = False  # The next text replaces its row.
+
+    def __bool__(self) -> bool:
+        return any(self._rows)
+
+    def flush(self) -> str:
+        text, self._rows, self._row = "\n".join(self._rows), [""], 0
+        return text
+
+    def write(self, text: str) -> str:
+        """Return the output that is final."""
+        parts = enumerate(_CONTROL.split(text))
+        return "".join(self._obey(part) if n % 2 else self._print(part, bool(part.strip())) for n, part in parts)
+
+    def _print(self, text: str, visible: bool) -> str:
+        if not self._back:
+            self._rows[self._row] += text
+        elif visible:  # A bar that is erased keeps its last state.
+            self._rows[self._row], self._back = "\r" + text, False
+        return self.flush() if len(self._rows[self._row]) > MAX_ROW_LENGTH else ""
+
+    def _obey(self, code: str) -> str:
+        distance = self._lines if code[-1] == "H" else int(code[2:-1]) if code[2:-1].isdigit() else 1
+        if code == "\n":
+            return self._newline()
+        if code == "\b":
+            self._rows[self._row] = self._rows[self._row][:-1]
+            return ""
+        if code[-1] in "AFH":  # Empty rows stand for those that have been passed on.
+            self._rows[:0] = [""] * min(distance - self._row, MAX_ROWS - len(self._rows))
+            self._row, self._lines = max(self._row - distance, 0), 0
+        elif code[-1] in "BE":
+            self._row = min(self._row + distance, len(self._rows) - 1)
+        elif code[-1] not in "\rGDu8":
+            return self._print(code, False)
+        self._back = True
+        return ""
+
+    def _newline(self) -> str:
+        self._lines, self._back = self._lines + 1, self._row < len(self._rows) - 1
+        if self._back:
+            self._row += 1
+            return ""
+        if self._lines > 2 * self._row:  # The drawing is over.
+            return self.flush() + "\n"
+        self._rows.append("")
+        return self._rows.pop(0) + "\n"

@@ -1,0 +1,131 @@
+package redraw
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+)
+
+// These bound the memory. What is larger passes as ordinary output.
+const maxRows, maxRowBytes = 100, 4 << 10
+
+// constant: a control character, or an escape sequence that the end of a write may have cut.
+var control = regexp.MustCompile(`^(?:\x1b(?:\[[0-?]{0,32}(?:[@-~]|$)|[78])|[\x1b\r\n\x08])`)
+
+// Filter passes output on unchanged until the cursor moves back. It then holds the rows that may be drawn again.
+type Filter struct {
+	rows  [][]byte
+	row   int    // that has the cursor
+	lines int    // that have ended since it last moved up
+	back  bool   // the next text replaces its row
+	cut   []byte // the start of an escape sequence
+}
+
+// Last returns a text with only the last state of each row.
+func Last(text string) string {
+	var f Filter
+	var out []byte
+	f.Write([]byte(text), func(p []byte) { out = append(out, p...) })
+	return string(append(out, f.Flush()...))
+}
+
+// Holds tells whether any output waits for Flush.
+func (f *Filter) Holds() bool { return len(f.rows)+len(f.cut) > 0 }
+
+// Flush returns the rows as they stand, and forgets them.
+func (f *Filter) Flush() []byte {
+	held := append(bytes.Join(f.rows, []byte("\n")), f.cut...)
+	*f = Filter{back: f.back, lines: f.lines}
+	return held
+}
+
+// Write calls emit with the output that is final.
+func (f *Filter) Write(p []byte, emit func([]byte)) {
+	if len(f.cut) > 0 {
+		p, f.cut = append(f.cut, p...), nil
+	}
+	for n := 0; len(p) > 0; p = p[n:] {
+		stops := "\r\b\x1b"
+		if f.back || f.rows != nil {
+			stops = "\r\b\x1b\n"
+		}
+		if n = bytes.IndexAny(p, stops); n < 0 {
+			n = len(p)
+		}
+		if n > 0 {
+			f.print(p[:n], len(bytes.TrimSpace(p[:n])) > 0, emit)
+		} else if n = len(control.Find(p)); n == len(p) && p[0] == '\x1b' && (n <= 2 || p[n-1] < '@') {
+			f.cut = slices.Clone(p)
+		} else {
+			f.obey(p[:n], emit)
+		}
+	}
+}
+
+func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
+	switch {
+	case f.back && !visible: // a bar that is erased keeps its last state
+		return
+	case f.back:
+		f.up(0)
+		f.rows[f.row], f.back = append(f.rows[f.row][:0], '\r'), false
+	case f.rows == nil:
+		f.lines += bytes.Count(text, []byte("\n"))
+		emit(text)
+		return
+	}
+	if f.rows[f.row] = append(f.rows[f.row], text...); len(f.rows[f.row]) > maxRowBytes {
+		emit(f.Flush())
+	}
+}
+
+func (f *Filter) obey(code []byte, emit func([]byte)) {
+	n, _ := strconv.Atoi("0" + string(bytes.Trim(code, "\x1b[ABEF")))
+	switch n = min(max(n, 1), maxRows); code[len(code)-1] {
+	case '\n':
+		f.newline(emit)
+	case '\r', 'G', 'D', 'u', '8':
+		f.back = true
+	case '\b':
+		f.up(0)
+		_, size := utf8.DecodeLastRune(f.rows[f.row])
+		f.rows[f.row] = f.rows[f.row][:len(f.rows[f.row])-size]
+	case 'H': // to the top of the screen
+		n = f.lines
+		fallthrough
+	case 'A', 'F':
+		f.up(n)
+		f.lines, f.back = 0, true
+	case 'B', 'E':
+		f.row, f.back = max(0, min(f.row+n, len(f.rows)-1)), true
+	default:
+		f.print(code, false, emit)
+	}
+}
+
+// up moves the cursor. Empty rows stand for those that have been passed on.
+func (f *Filter) up(n int) {
+	if f.rows == nil {
+		f.rows = [][]byte{nil}
+	}
+	missing := max(0, min(n-f.row, maxRows-len(f.rows)))
+	f.rows, f.row = slices.Insert(f.rows, 0, make([][]byte, missing)...), max(0, f.row-n)
+}
+
+func (f *Filter) newline(emit func([]byte)) {
+	if f.back && f.rows == nil { // it was the line ending of Windows
+		emit([]byte("\r"))
+	}
+	f.lines++
+	switch f.back = f.row < len(f.rows)-1; {
+	case f.back:
+		f.row++
+	case f.lines > 2*(len(f.rows)-1): // the drawing is over
+		emit(append(f.Flush(), '\n'))
+	default:
+		emit(append(f.rows[0], '\n'))
+		f.rows = append(f.rows[1:], nil)
+	}
+}
