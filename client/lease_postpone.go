@@ -68,7 +68,7 @@ type retryAfterError struct {
 
 func (e retryAfterError) request() string {
 	if inner, _ := errors.AsType[retryAfterError](e.cause); e.pause != inner.pause {
-		return fmt.Sprintf("the worker pauses for %v", e.pause)
+		return fmt.Sprintf("the worker rests for %v", e.pause)
 	}
 	return fmt.Sprintf("retry after %v", e.delay)
 }
@@ -104,7 +104,7 @@ func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Atte
 const notPaused = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
 
 func pausesOrExplains(cmd *boardpb.Command) bool {
-	return slices.ContainsFunc(workerlimit.Releases(cmd), func(op *boardpb.Release) bool { return op.PauseWorkerMs != 0 || op.Reason != "" })
+	return slices.ContainsFunc(workerlimit.Releases(cmd), func(op *boardpb.Release) bool { return op.PauseWorkerMs != 0 || op.Reason != "" || op.KeepsOutput })
 }
 
 // submitReleases sends such a command, in a plainer form if the cluster is below feature level 5. A refusal would fail the job's attempt.
@@ -118,7 +118,7 @@ func (b *Board) submitReleases(ctx context.Context, cmd *boardpb.Command) (answe
 		if pauses[op.Key] = op.PauseWorkerMs != 0; pauses[op.Key] {
 			op.RetryAfterMs = max(op.RetryAfterMs, op.PauseWorkerMs)
 		}
-		op.PauseWorkerMs, op.Reason = 0, ""
+		op.PauseWorkerMs, op.Reason, op.KeepsOutput = 0, "", false
 	}
 	ans, err = b.resubmit(ctx, plain)
 	for _, res := range append([]*boardpb.Result{ans.result}, ans.result.GetResults()...) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -306,7 +307,7 @@ func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 			if parked {
 				return l.attemptWith(AttemptParked, errors.New(record.Reason)), true
 			}
-			if p.Reason != "" { // only a release with a delay has one, and it outlasts the delay
+			if strings.HasPrefix(p.Reason, "retry after ") || strings.HasPrefix(p.Reason, "the worker rests for ") { // these words of the board outlast the delay
 				return l.attemptWith(AttemptPostponed, errors.New(p.Reason)), true
 			}
 			return l.attemptWith(AttemptGivenBack, nil), true

@@ -11,7 +11,7 @@ const FieldHook = "hook"
 
 // Says tells the operations that store or delete what their author says. Hooks are asked about
 // these: none of the others puts an agent's text before another one.
-func Says(c *boardpb.Command) bool { return hasFlag(c, says) }
+func Says(c *boardpb.Command) bool { return hasFlag(c, says) || c.GetRelease().GetReason() != "" }
 
 // Outdated answers a write of a file whose hooks saw what would become of an earlier text than the
 // one it has. It is nil if they saw the right one, and for what changes no text.

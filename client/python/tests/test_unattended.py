@@ -32,7 +32,7 @@ def test_a_pause_uses_no_attempt_and_keeps_its_reason_and_counts(board, work):
     assert work(pauses_once) == WorkSummary(done=1, postponed=1)
     reason = board.logs("claims/0").attempts[1].reason
     assert "over quota; OSError: 429" in reason
-    assert "pause" in reason
+    assert "the worker rests" in reason
     assert [result.sums for result in board.results("claims/*")] == [{"tokens": 2}]
 
 
@@ -119,3 +119,16 @@ def test_a_worker_delivers_the_counts_of_a_cancelled_attempt_before_it_returns(b
     post(board)
     relay.board.work("claims/*", job, until_empty=True)
     assert board.sums("claims/*") == {"tokens": 7}
+
+
+def test_a_hook_sees_the_reason_and_its_rejection_costs_no_attempt(binary, tmp_path):
+    (hook := tmp_path / "hook").write_text(
+        """#!/bin/sh\nwhile read -r l; do case $l in *quota*) echo '{"reject":"no"}';; *) echo '{}';; esac; done"""
+    )
+    hook.chmod(0o755)
+    flags = (f"--hook=before-write={hook}",)
+    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
+        post(board)
+        summary = board.work_batch("claims/*", lambda leases: map(pauses_once, leases), size=2, until_empty=True)
+        assert summary == WorkSummary(done=1, postponed=1)
+        assert "quota" not in board.logs("claims/0").attempts[1].reason

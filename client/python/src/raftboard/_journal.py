@@ -92,8 +92,8 @@ class Journal:
                 self._changes += bool(self._rows)  # A job that only redraws a bar must not look as if it hung.
                 if self._rows and not self._rows_due:
                     # The board cannot take a state of a bar back, so the pause doubles with each KiB of them.
-                    self._rows_due, loop = True, self._session.engine.loop
-                    loop.call_soon_threadsafe(loop.call_later, 2 ** min(self._rows_shown >> 10, 20), self.show_rows)
+                    self._rows_due, loop, pause = True, self._session.engine.loop, 2 ** min(self._rows_shown >> 10, 20)
+                    loop.call_soon_threadsafe(lambda: loop.call_later(pause, self.show_rows))
             self._announce()
 
     def _add(self, text: str, last: bool = False) -> int:
