@@ -122,11 +122,12 @@ def test_a_worker_delivers_the_counts_of_a_cancelled_attempt_before_it_returns(b
 
 
 def test_a_hook_sees_the_reason_and_its_rejection_costs_no_attempt(binary, tmp_path):
-    (hook := tmp_path / "hook").write_text(
+    (hooks := tmp_path / "hooks").mkdir()
+    (hook := hooks / "before-write").write_text(
         """#!/bin/sh\nwhile read -r l; do case $l in *quota*) echo '{"reject":"no"}';; *) echo '{}';; esac; done"""
     )
     hook.chmod(0o755)
-    flags = (f"--hook=before-write={hook}",)
+    flags = (f"--hooks={hooks}",)
     with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
         post(board)
         summary = board.work_batch("claims/*", lambda leases: map(pauses_once, leases), size=2, until_empty=True)

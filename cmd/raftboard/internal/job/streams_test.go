@@ -52,7 +52,7 @@ func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 	}
 	e.lines.flush()
 	exit := &ExitError{}
-	addLastWords(exit, nil, e.end, nil)
+	addLastWords(exit, tail{}, e.end, nil)
 	const last = `error: \u0007\u0000\xff\u001b[1`
 	if logged.String() != long+last {
 		t.Error("the log lost or changed text")
@@ -82,11 +82,11 @@ func TestNeitherStreamCrowdsTheOtherOutOfAReason(t *testing.T) {
 		_, _ = stderr.Write(bytes.Repeat([]byte("warning\n"), 10_000))
 	}
 	exit := &ExitError{}
-	addLastWords(exit, append(stdout, "FATAL"...), stderr, nil)
+	addLastWords(exit, tail{end: append(stdout.end, "FATAL"...)}, stderr, nil)
 	if len(exit.Output) > reasonBytes || !strings.Contains(exit.Output, "warning | stdout: …") || !strings.HasSuffix(exit.Output, "step | FATAL") {
 		t.Errorf("the reason is %q", exit.Output)
 	}
-	if held := max(len(stdout), len(stderr)); held > 3*tailBytes {
+	if held := max(len(stdout.end), len(stderr.end)); held > 3*tailBytes {
 		t.Errorf("a tail holds %d bytes", held)
 	}
 }

@@ -19,3 +19,7 @@ s/stays in 1 done or running dependent/stays in 1 (done or running )?dependent/
 /^exec raftboard append findings\/slow 1 --cite draft --as scout$/d
 /^exec raftboard set draft 2 --if-version 1 --as scout$/a\
 exec raftboard append findings/slow 1 --cite draft@1 --as scout
+
+# A release may now have a reason, and the delay of "Retry-After: 0". Refusing them failed the job's attempt.
+/^exits 2 raftboard release claims\/a --reason why$/d
+/^exits 2 raftboard release claims\/q --retry-after 0$/d
