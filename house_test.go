@@ -110,6 +110,7 @@ func mayImport() map[string][]string {
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
 		"transport":                {"fsm", "node", "transport/pb"},
+		"transport/metrics":        {"fsm", "node", "transport/pb", "internal/fsm/attemptreads"},
 		"client":                   {"fsm/pb", "transport/pb", "transport/certs"},
 		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
 		"jepsen":                   {"fsm", "node", "transport", "client", "jepsen"},

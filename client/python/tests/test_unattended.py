@@ -133,3 +133,12 @@ def test_a_hook_sees_the_reason_and_its_rejection_costs_no_attempt(binary, tmp_p
         summary = board.work_batch("claims/*", lambda leases: map(pauses_once, leases), size=2, until_empty=True)
         assert summary == WorkSummary(done=1, postponed=1)
         assert "quota" not in board.logs("claims/0").attempts[1].reason
+
+
+def test_the_command_line_delivers_the_counts_of_a_python_job_that_dies(binary, tmp_path, monkeypatch):
+    script = "import os, raftboard\nwith raftboard.Board().adopt() as job: job.progress(usd=1e-7); os._exit(0)"
+    monkeypatch.setenv("PYTHONPATH", str(Path(raftboard.__file__).parents[1]))
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
+        post(board)
+        node.run("work", "claims/*", f"--endpoints={node.grpc[0]}", "--until-empty", "--", sys.executable, "-c", script)
+        assert board.sums("claims/*") == {"usd": 1e-7}

@@ -35,7 +35,7 @@ func TestTheManualsScriptCountsWhatAnAgentUses(t *testing.T) {
 		if host == "codex" {
 			command, want = strings.TrimSpace(codex), `(?s)completes,.*,4,\s.*gives-up,.*,2,\s.*refused,.*printed no usage`
 		}
-		t.Log(s.run(command + " 2>&1 || test $? = 4"))
+		s.expect(command+" 2>&1 || test $? = 4", `(?s)its item: I have finished.*parked claims/refused[^\n]*no credit`)
 		w.operator.expect("raftboard results 'claims/*' --all -o csv --sums tokens,usd", want)
 	}
 }

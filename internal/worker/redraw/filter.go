@@ -2,17 +2,14 @@ package redraw
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
-	"strconv"
 	"unicode/utf8"
 )
 
 // These bound the memory. What is larger passes as ordinary output.
 const maxRows, maxRowBytes = 100, 4 << 10
 
-// constant: a control character, or an escape sequence that the end of a write may have cut.
-var control = regexp.MustCompile(`^(?:\x1b(?:\[[0-?]{0,32}(?:[@-~]|$)|[78])|[\x1b\r\n\x08])`)
+var windowsNewline = []byte("\r\n") // constant: shared, so that such lines make no garbage
 
 // Filter passes output on unchanged until the cursor moves back. It then holds the rows that may be drawn again.
 type Filter struct {
@@ -56,12 +53,27 @@ func (f *Filter) Write(p []byte, emit func([]byte)) {
 		}
 		if n > 0 {
 			f.print(p[:n], len(bytes.TrimSpace(p[:n])) > 0, emit)
-		} else if n = len(control.Find(p)); n == len(p) && p[0] == '\x1b' && (n <= 2 || p[n-1] < '@') {
+		} else if n = controlLength(p); n > len(p) {
 			f.cut = slices.Clone(p)
+			return
 		} else {
 			f.obey(p[:n], emit)
 		}
 	}
+}
+
+// controlLength measures the control character or escape sequence that p begins with. It exceeds p if that is cut.
+func controlLength(p []byte) int {
+	if p[0] != '\x1b' {
+		return 1
+	} else if len(p) == 1 || p[1] == '7' || p[1] == '8' {
+		return 2
+	}
+	n := len(p) - len(bytes.TrimLeft(p[2:], "0123456789:;<=>?"))
+	if p[1] != '[' || n > 32 || n < len(p) && p[n] < '@' {
+		return 1
+	}
+	return n + 1
 }
 
 func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
@@ -82,8 +94,11 @@ func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
 }
 
 func (f *Filter) obey(code []byte, emit func([]byte)) {
-	n, _ := strconv.Atoi("0" + string(bytes.Trim(code, "\x1b[ABEF")))
-	switch n = min(max(n, 1), maxRows); code[len(code)-1] {
+	n := 0
+	for _, digit := range bytes.Trim(code, "\x1b[ABEF") {
+		n = min(10*n+int(digit-'0'), maxRows)
+	}
+	switch n = max(n, 1); code[len(code)-1] {
 	case '\n':
 		f.newline(emit)
 	case '\r', 'G', 'D', 'u', '8':
@@ -115,11 +130,10 @@ func (f *Filter) up(n int) {
 }
 
 func (f *Filter) newline(emit func([]byte)) {
-	if f.back && f.rows == nil { // it was the line ending of Windows
-		emit([]byte("\r"))
-	}
 	f.lines++
 	switch f.back = f.row < len(f.rows)-1; {
+	case f.rows == nil: // a carriage return came before it
+		emit(windowsNewline)
 	case f.back:
 		f.row++
 	case f.lines > 2*(len(f.rows)-1): // the drawing is over
