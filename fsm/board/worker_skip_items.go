@@ -33,6 +33,6 @@ func explainPassedOver(r *boardpb.Result) {
 	case boardpb.FieldLeftToOtherSlots:
 		r.Message = "the last job of this slot has failed, so the ready items of " + r.Key + " wait for another slot"
 	case boardpb.FieldRidingOut:
-		r.Message = "this may be an outage, so last attempts wait until a job succeeds or the ride-out ends"
+		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends"
 	}
 }

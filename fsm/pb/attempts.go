@@ -18,5 +18,5 @@ const (
 
 	// Only a worker whose WorkerPolicy asks for them gets these two.
 	FieldLeftToOtherSlots = "left_to_other_slots" // another slot of the worker may get an item
-	FieldRidingOut        = "riding_out"          // only last attempts are ready, and no job has succeeded since their items failed
+	FieldRidingOut        = "riding_out"          // no job has succeeded since the ready items failed
 )

@@ -188,40 +188,27 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 			return Wait{Why: boardpb.FieldLeftToOthers, For: keeper, KeepsOutput: true, Ms: log.KeepsOutputTMs + lastAttemptWaitMs - now}
 		}
 	}
-	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !last || !isTried(l) || !c.Board.AtLevel(state.Level5) {
+	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !isTried(l) || !c.Board.AtLevel(state.Level5) {
 		return w
 	}
 	worker, slot := c.Board.FailureStreak(loop), slotStreak(c.Board, loop)
-	if c.spares(loop, worker, l.Key) {
+	if last && c.spares(loop, worker, l.Key) {
 		return Wait{Why: boardpb.FieldRidingOut, Ms: c.rideOutLeftMs(loop, worker)}
 	}
-	if c.spares(loop, slot, l.Key) {
+	if last && c.spares(loop, slot, l.Key) {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots}
 	}
-	failure := lastFailure(l)
-	if failure == nil || isBlamed(l) {
+	if isBlamed(l) {
 		return Wait{}
 	}
-	if !isFailing(worker) && worker.GetHistory().GetLastBeganTMs() < failure.EndedTMs {
-		if ms := failure.EndedTMs + c.rideOutMs(loop, c.manyFailed(l.Key)) - now; ms > 0 {
-			return Wait{Why: boardpb.FieldRidingOut, Ms: ms}
-		}
+	if ms := c.outageWaitMs(loop, l, last); ms > 0 {
+		return Wait{Why: boardpb.FieldRidingOut, Ms: ms}
 	}
 	doubtful := slot.GetFailures() > 1 || slices.Contains(slot.GetKeys(), l.Key) // after an outage, each slot has failed once
-	if ms := failure.EndedTMs + lastAttemptWaitMs - now; ms > 0 && doubtful && hasSlotBelow(c.Board, loop, 1) {
+	if ms := l.Previous[0].EndedTMs + lastAttemptWaitMs - now; last && ms > 0 && doubtful && hasSlotBelow(c.Board, loop, 1) {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots, Ms: ms}
 	}
 	return Wait{}
-}
-
-// lastFailure returns the newest attempt whose job failed, or nil.
-func lastFailure(l *boardpb.Lease) *boardpb.Previous {
-	for _, p := range sinceRetry(l) {
-		if p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
-			return p
-		}
-	}
-	return nil
 }
 
 // leavesToWorker looks for a worker that is less likely to fail an item again.

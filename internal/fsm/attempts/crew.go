@@ -1,8 +1,6 @@
 package attempts
 
 import (
-	"slices"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -115,7 +113,11 @@ func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int
 	if s.OthersTMs > 0 && !setsRideOut(worker) {
 		ms = defaultRideOutMs
 	}
-	return max(0, max(s.BackOffTMs, s.OthersTMs)+ms-c.Board.T())
+	began := s.BackOffTMs
+	if whole := c.Board.FailureStreak(worker); isFailing(whole) { // its slots get no second ride-out
+		began = min(began, whole.BackOffTMs)
+	}
+	return max(0, max(began, s.OthersTMs)+ms-c.Board.T())
 }
 
 // spares tells whether a slot or a worker is failing while there is hope for an item: in the end of an outage, or in somebody else.
@@ -128,17 +130,43 @@ func (c *Crew) backsOff(worker *boardpb.Loop, s *boardpb.FailureStreak, key stri
 	return isFailing(s) && worker.Process.BacksOffAlone || c.spares(worker, s, key)
 }
 
-// manyFailed tells whether the workers of an item have together failed as many items as make one back off.
-func (c *Crew) manyFailed(key string) bool {
-	var failed []string
-	return c.find(key, func(m member) bool {
-		for _, other := range m.record.GetKeys() {
-			if !m.record.FailsAlone && m.pattern.Match(key) && !slices.Contains(failed, other) {
-				failed = append(failed, other)
+// outageWaitMs is how much longer a worker that does not back off leaves an item that has failed since the last success. In a fleet
+// of small workers or in a trickle of items, an outage would use up all attempts before any one worker had failed five items.
+func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) int64 {
+	mine := c.Board.FailureStreak(worker)
+	if isFailing(mine) || !last && mine.GetFailures() == 0 {
+		return 0
+	}
+	failed, succeededTMs := map[string]bool{}, int64(0)
+	for _, m := range c.list() {
+		if h := m.record.GetHistory(); h != nil && m.pattern.Match(l.Key) {
+			succeededTMs = max(succeededTMs, h.LastBeganTMs)
+			if !m.record.FailsAlone && (h.LastSuccessTMs > 0 || mine.GetFailures() > 0) { // else that one is probably broken
+				for _, key := range m.record.Keys {
+					failed[key] = true
+				}
 			}
 		}
-		return len(failed) >= backOffAfter
-	}) != nil
+	}
+	first, many := firstFailure(l, succeededTMs), len(failed) >= backOffAfter
+	if first == nil || !last && !many {
+		return 0
+	}
+	ms := c.rideOutMs(worker, many)
+	if !last { // the spare attempts are spread from 1 s to 17 minutes, so that one of them finds the outage's end
+		ms = min(ms, firstPauseMs<<(l.QueuePos%11))
+	}
+	return first.EndedTMs + ms - c.Board.T()
+}
+
+// firstFailure returns the oldest attempt whose job failed after a time, or nil.
+func firstFailure(l *boardpb.Lease, afterTMs int64) (first *boardpb.Previous) {
+	for _, p := range sinceRetry(l) {
+		if p.EndedTMs > afterTMs && (p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT) {
+			first = p
+		}
+	}
+	return first
 }
 
 func (c *Crew) runningProbe(s *boardpb.FailureStreak) *boardpb.Lease {

@@ -113,6 +113,7 @@ class BatchCalls(QueueCalls):
         stop: Flag | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
+        ride_out: float | None = None,
         keep_failed: bool = False,
         capture_output: bool = False,
     ) -> WorkSummary:
@@ -146,6 +147,7 @@ class BatchCalls(QueueCalls):
             stop,
             time_limit,
             back_off_alone,
+            ride_out,
             keep_failed,
             checked,
             size,

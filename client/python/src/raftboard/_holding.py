@@ -47,10 +47,11 @@ FINAL_ANSWERS = (
     ("not_ready", "assigned"),
     ("not_ready", "deadlock"),
     ("timeout", "finished"),
+    ("timeout", "left_to_other_slots"),
 )
 
 # With these fields, a worker's claim does not wait in line although the queue has items.
-PASSED_OVER = ("left_to_others", "backing_off")
+PASSED_OVER = ("left_to_others", "backing_off", "riding_out")
 
 Cause = TypeVar("Cause", bound=BaseException | None)
 
@@ -399,7 +400,7 @@ class Claim:
         while self._worth_waiting and (left := deadline - now()) > 0:
             if self.slot and self.answer.get("field") in PASSED_OVER:
                 self.slot.presence.hear(self.answer)
-                await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
+                await self.pause()
                 failures = 0
             try:
                 await self._wait(min(left, MAX_WAIT))
@@ -412,6 +413,13 @@ class Claim:
                 await asyncio.sleep(min(backoff(failures), deadline - now()))
                 failures += 1
         await asyncio.gather(*(hold.start() for hold in self.holds))
+
+    async def pause(self) -> None:
+        await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
+
+    @property
+    def left_to_other_slots(self) -> bool:
+        return self.answer.get("field") == "left_to_other_slots"
 
     def _waits_on_after(self, error: Error) -> bool:
         return isinstance(error, LeaseLost) or error.code in ("limit_waits", "loop_ended")

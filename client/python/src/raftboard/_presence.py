@@ -6,21 +6,24 @@ import re
 import secrets
 import socket
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from ._engine import PARTING_TIME, log
-from ._errors import Error
+from ._engine import PARTING_TIME, log, now
+from ._errors import Error, is_unknown_to_node
 from ._records import Object, given
 from ._session import Request, Session, get, post
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
+DRAIN_POLL = 0.5
 MAX_RETIRED = 64  # Older loops end by themselves.
 
 
 class Presence:
-    def __init__(self, session: Session, pattern: str, back_off_alone: bool) -> None:
-        self._session = session
+    def __init__(self, session: Session, pattern: str, back_off_alone: bool, draining: Callable[[], bool]) -> None:
+        self._session, self._draining = session, draining
+        self.policy: Object = {}  # It is empty once the cluster has refused it.
         self._process: Object = {
             "host": re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname())[:64],
             "pid": os.getpid(),
@@ -36,24 +39,39 @@ class Presence:
 
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
         self._keeper = self._keeper or asyncio.create_task(self._keep())
-        request = post("loops", nonce=nonce, label="work", process=self._process | given(slot=slot))
+        process = self._process | given(slot=slot)
+        if self.policy:
+            full = process | {"policy": self.policy | {"draining": self._draining()}}
+            try:
+                return str((await self._session.send(post("loops", nonce=nonce, label="work", process=full)))["loop"])
+            except Error as error:
+                if not (error.code == "not_active" or is_unknown_to_node(error)):
+                    raise
+            if self.policy.get("ride_out_ms"):
+                log.warning(
+                    "ride_out needs feature level 5, so an outage can park items: "
+                    "upgrade all nodes, and then restart this worker"
+                )
+            self.policy = {}
+        request = post("loops", nonce=nonce, label="work", process=process)
         request = replace(request, plainer=lambda: post("loops", nonce=nonce, label="work").body)
         return str((await self._session.send(request))["loop"])
 
     async def _keep(self) -> None:
         """The loop of a slot falls silent during a long job, so one more stands for the whole worker."""
+        renew_at, drained = now() + RENEW_EVERY, False
         while True:
-            await asyncio.sleep(RENEW_EVERY)
-            with suppress(Error):  # The claims and renewals report it.
-                self._standing = await self.open_loop(self._process["worker_id"])
+            draining = self._draining()  # It is read early, so that a worker whose jobs end at once sends nothing.
+            await asyncio.sleep(DRAIN_POLL)
+            if now() >= renew_at or draining != drained:
+                renew_at, drained = now() + RENEW_EVERY, draining
+                with suppress(Error):  # The claims and renewals report it.
+                    self._standing = await self.open_loop(self._process["worker_id"])
 
     def hear(self, answer: Object) -> None:
-        if answer.get("field") == "backing_off" and not self.backing_off:
+        if answer.get("field") in ("backing_off", "riding_out") and not self.backing_off:
             self.backing_off = True
-            log.warning(
-                "the worker has failed several items in a row, so it gets one at a time, with pauses, "
-                "until it completes one: check this machine"
-            )
+            log.warning("%s: check this machine and the services that its jobs call", answer["message"])
 
     async def close(self) -> None:
         """Other workers would leave their retries to this one for as long as one of its loops lives."""

@@ -208,6 +208,7 @@ class QueueCalls(Client):
         stop: Flag | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
+        ride_out: float | None = None,
         keep_failed: bool = False,
         capture_output: bool = False,
     ) -> WorkSummary:
@@ -231,6 +232,8 @@ class QueueCalls(Client):
         keeps its slot until it returns.
 
         A worker that fails several items in a row backs off if another does better, or with `back_off_alone`.
+        While all workers fail, last attempts wait for `ride_out` seconds. By default they wait for as long as this
+        worker has been succeeding, with `until_empty` a tenth of that, and at most 30 minutes.
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.
         With `capture_output`, what a job writes to `sys.stdout` and `sys.stderr` also goes to its attempt's log.
 
@@ -263,6 +266,7 @@ class QueueCalls(Client):
             stop,
             time_limit,
             back_off_alone,
+            ride_out,
             keep_failed,
             checked,
         )

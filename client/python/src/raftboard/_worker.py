@@ -40,6 +40,8 @@ from ._sigterm import before_sigterm
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
+MAX_RIDE_OUT = 86_400
+MAX_SLOTS = 65_536  # That the board tells apart.
 WARN_AT_ATTEMPT = 3
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
@@ -135,11 +137,12 @@ class BaseWorker(ABC, Generic[C]):
     stop: Flag | None
     time_limit: float | None
     back_off_alone: bool
+    ride_out: float | None
     keep_failed: bool
 
     def __post_init__(self) -> None:
         self._session = self.client._session
-        self._presence = Presence(self._session, self.pattern, self.back_off_alone)
+        self._presence = Presence(self._session, self.pattern, self.back_off_alone, lambda: self._stopping)
         self._slot_numbers = count()
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
@@ -166,6 +169,11 @@ class BaseWorker(ABC, Generic[C]):
     async def run(self, concurrency: int) -> WorkSummary:
         if concurrency < 1:
             raise ValueError("concurrency must be 1 or more")
+        if not 0 <= (self.ride_out or 0) <= MAX_RIDE_OUT:
+            raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
+        self._presence.policy = given(
+            slots=min(concurrency, MAX_SLOTS), ride_out_ms=millis(self.ride_out), until_empty=bool(self.until_empty)
+        )
         _kept.sweep()
         with before_sigterm(self._session.engine, self._terminate):
             try:
@@ -307,10 +315,12 @@ class BaseWorker(ABC, Generic[C]):
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
             await claim.acquire()
-        if not claim.holds:
+        if not (claim.holds or claim.left_to_other_slots):
             async with self._turn:
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
+        if claim.left_to_other_slots:  # It pauses without the turn, which a healthier slot needs.
+            await first(claim.pause(), self._until_stopped())
 
     async def _until_stopped(self) -> None:
         count_at = 0.0

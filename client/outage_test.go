@@ -95,12 +95,12 @@ func troubledRuns() map[string]troubledRun {
 			machines: []machine{{opts: client.WorkOptions{Concurrency: 16, UntilEmpty: true, RideOut: 30 * m, MaxAttempts: 2}}}},
 		"an outage from the start": {items: 30, job: s, outage: [2]time.Duration{0, 10 * s}, machines: []machine{{opts: patient(4)}}, within: 30 * s},
 		"twenty minutes of outage": {items: 100, job: s, outage: [2]time.Duration{3 * s, 20 * m}, machines: []machine{{opts: patient(4)}, {opts: patient(1)}}, within: 22 * m},
-		"an outage of many small workers": {items: 40, job: s, outage: [2]time.Duration{1500 * time.Millisecond, 12 * s}, within: 31 * m,
+		"an outage of many small workers": {items: 40, job: s, outage: [2]time.Duration{1500 * time.Millisecond, 12 * s}, within: 30 * s,
 			machines: slices.Repeat([]machine{{opts: patient(1)}}, 12)},
 		"an outage in batches":                 {items: 200, job: s, outage: [2]time.Duration{2 * s, m}, machines: []machine{{opts: patient(2), batch: 8}}, within: 2 * m},
 		"an outage without the option":         {items: 200, job: 2 * s, outage: [2]time.Duration{m, 100 * s}, machines: []machine{{opts: client.WorkOptions{Concurrency: 4}}}, within: 3 * m},
 		"an outage in a trickle":               {items: 6, every: m, job: s, outage: [2]time.Duration{30 * s, 200 * s}, machines: []machine{{opts: client.WorkOptions{Concurrency: 2, RideOut: 30 * m}}}, within: 310 * s},
-		"bad items in a trickle":               {items: 10, every: 10 * s, job: s, bad: func(n int) bool { return n != 0 && n != 8 }, machines: []machine{{}}, within: 95 * s, check: doneBy(84*s, 8)},
+		"bad items in a trickle":               {items: 10, every: 10 * s, job: s, bad: func(n int) bool { return n != 0 && n != 8 }, machines: []machine{{}}, within: 97 * s, check: doneBy(84*s, 8)},
 		"an outage that outlasts the ride-out": {items: 30, bad: itemsBetween(0, 30), machines: []machine{{opts: client.WorkOptions{Concurrency: 4, RideOut: m}}}, within: 70 * s},
 		"a machine over its quota": {items: 60, job: s, within: 20 * s, check: whoShows(5*s, func(p *wirepb.ProcessRow) bool { return p.RestsMs > 3_500_000 }),
 			machines: []machine{{opts: untilEmpty(4)}, {opts: untilEmpty(4), job: func(*client.Lease, time.Duration) error { return client.PauseWorker(time.Hour, errors.New("429")) }}}},
@@ -137,9 +137,9 @@ func troubledRuns() map[string]troubledRun {
 		"a bad block in the middle":  {items: 300, job: s, bad: itemsBetween(100, 160), machines: []machine{{opts: patient(4)}}, within: 70 * s},
 		"a bad block at the end":     {items: 300, job: s, bad: itemsBetween(240, 300), machines: []machine{{opts: untilEmpty(2)}, {opts: untilEmpty(2)}}, within: 75 * s},
 		"a command that never works": {items: 100, bad: itemsBetween(0, 100), machines: []machine{{opts: untilEmpty(4)}, {opts: untilEmpty(1)}}, within: 6 * s},
-		"the same with idle slots":   {items: 10, bad: itemsBetween(0, 10), machines: []machine{{opts: untilEmpty(32)}}, within: 5 * s},
+		"the same with idle slots":   {items: 10, bad: itemsBetween(0, 10), machines: []machine{{opts: untilEmpty(32)}}, within: 7 * s},
 		"the same in batches":        {items: 100, bad: itemsBetween(0, 100), machines: []machine{{opts: untilEmpty(2), batch: 8}}, within: 7 * s},
-		"jobs that poll": {items: 40, job: s, bad: itemsBetween(10, 13), within: 75 * s, machines: []machine{{opts: patient(4), job: func(l *client.Lease, at time.Duration) error {
+		"jobs that poll": {items: 40, job: s, bad: itemsBetween(10, 13), within: 80 * s, machines: []machine{{opts: patient(4), job: func(l *client.Lease, at time.Duration) error {
 			if at < m {
 				return client.RetryAfter(5*s, errors.New("not yet"))
 			}
