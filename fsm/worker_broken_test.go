@@ -39,8 +39,10 @@ func (r *queueRig) ends(how string, grant *boardpb.Result) {
 	r.must("%s %s gen=%d", how, grant.Key, grant.Generation)
 }
 
-func queueOfItems(t *testing.T, n int) *queueRig {
-	r := newRoomyQueue(t)
+func queueOfItems(t *testing.T, n int) *queueRig { return queueOfItemsAt(t, MaxLevel, n) }
+
+func queueOfItemsAt(t *testing.T, level uint32, n int) *queueRig {
+	r := newRoomyQueueAt(t, level)
 	r.postMany(n, &boardpb.Item{Key: "claims/%d", Value: []byte("1")})
 	return r
 }
@@ -100,7 +102,7 @@ func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
 		"alone, if it asks to":          {"backs_off_alone: true", func(*queueRig) {}, long},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := queueOfItems(t, 20).slot("a", "1", c.process)
+			a := queueOfItemsAt(t, state.Level4, 20).slot("a", "1", c.process)
 			for range 5 {
 				a.ends("fail", a.claimForADay())
 			}
@@ -125,7 +127,7 @@ func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
 }
 
 func TestAWorkerBacksOffWhileAnAgentSucceeds(t *testing.T) {
-	r := queueOfItems(t, 10)
+	r := queueOfItemsAt(t, state.Level4, 10)
 	a := r.slot("a", "1", "")
 	for range 6 {
 		a.ends("fail", a.claimForADay())
@@ -217,7 +219,7 @@ func TestFailuresFromBeforeARetryDoNotHideABrokenWorker(t *testing.T) {
 }
 
 func TestAWorkerThatResumesALoopTakesThePlaceOfTheOldOne(t *testing.T) {
-	r := queueOfItems(t, 10)
+	r := queueOfItemsAt(t, state.Level4, 10)
 	const open = `op loop_open {nonce: "resumed" process {host: %q worker_id: %[1]q pattern: "claims/*" backs_off_alone: true}}`
 	r.loop = r.must(open, "old").Loop
 	for range 5 {
@@ -239,7 +241,7 @@ func TestAWorkerThatResumesALoopTakesThePlaceOfTheOldOne(t *testing.T) {
 }
 
 func TestAWorkerThatStaysBrokenUsesUpOneItemAnHourAtMost(t *testing.T) {
-	r := queueOfItems(t, 30)
+	r := queueOfItemsAt(t, state.Level4, 30)
 	r.slot("busy", "1", "")
 	broken := r.slot("bad", "2", "")
 	for range 5 * 60 {
@@ -258,7 +260,7 @@ func TestAWorkerThatStaysBrokenUsesUpOneItemAnHourAtMost(t *testing.T) {
 }
 
 func TestWhySaysWhichWorkerAnItemWaitsFor(t *testing.T) {
-	r := queueOfItems(t, 6)
+	r := queueOfItemsAt(t, state.Level4, 6)
 	says := func(key, what, about string, endsIn int64) {
 		t.Helper()
 		rows, _ := board.Why(r.board(), key)

@@ -63,7 +63,7 @@ func TestAPauseOfAWorkerCoversAllItsSlotsAndUsesNoAttempt(t *testing.T) {
 	sibling.gets(boardpb.FieldLeftToOthers)
 	r.must(pause, r.gets("claims/0").Generation) // it is no worker
 	l := r.board().Lease("claims/0")
-	if l.Attempts != 0 || l.Status() != boardpb.ItemStatus_ITEM_STATUS_DELAYED || l.Previous[1].Reason != "the worker rests for 1m: 429" {
+	if l.Attempts != 0 || l.Status() != boardpb.ItemStatus_ITEM_STATUS_DELAYED || l.Previous[1].Reason != "the worker rests for 1m00s: 429" {
 		t.Fatal(l)
 	}
 	r.now += 60_000
