@@ -149,7 +149,7 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 		}
 	}
 	first, many := firstFailure(l, succeededTMs), len(failed) >= backOffAfter
-	if first == nil || !last && !many {
+	if first == nil || !many && (!last || first != firstFailure(l, 0)) { // it has also failed while others succeeded
 		return 0
 	}
 	ms := c.rideOutMs(worker, many)
