@@ -43,6 +43,9 @@ func TestTheStateMachineWordsNoShellCommand(t *testing.T) {
 		if s.test || !within(s.dir, "fsm") || s.path == "fsm/pb/backup.go" { // package hint imports that one, and a backup has no route
 			continue
 		}
+		if s.path == "fsm/internal/trigger/stall.go" { // a notice is stored, so its words must not follow the table of actions
+			continue
+		}
 		for _, text := range literalsIn(s.file) {
 			if shellWords.MatchString(text) {
 				t.Errorf("%s: %q words a command or a flag: name an action of internal/errors/hint/actions.go instead", s.path, text)

@@ -139,7 +139,7 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 		"paused":   {cause: "paused", items: 2, first: rule("paused: true")},
 		"a budget": {cause: "budget", items: 2, first: rule(`budgets {name: "usd" limit: 0}`)},
 		"steady with retention": {items: 50, minute: func(r stallRig) { r.attempt("complete", "") },
-			first: func(r stallRig) { r.must("board.set default claims/* leased keep_done=1") }},
+			first: func(r stallRig) { r.must("board.set default claims/* leased keep:1") }},
 		"a daily rate":     {cause: "rate_limit", items: 2, first: rule("rate {count: 1 per_ms: 86400000}")},
 		"the rest parked":  {cause: "parked", items: 6, first: parkAfterOne(5)},
 		"a parked trickle": {cause: "parked", minute: func(r stallRig) { r.must("enqueue claims/job-%d 1", r.now); r.attempt("fail", "park: true") }},
