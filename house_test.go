@@ -156,7 +156,7 @@ func mayImport() map[string][]string {
 		"internal/format/marktext":     {"fsm/pb"},
 		"internal/fsm/leaseinfo":       {"fsm/pb"},
 		"internal/fsm/dayhistory":      {"fsm/pb"},
-		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall"},
+		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},

@@ -152,6 +152,29 @@ func TestABatchHasOneBudgetAndMayReportOnce(t *testing.T) {
 	}
 }
 
+func TestAStepWaitsForFeedersBehindAWindowButNotBehindASpentBudget(t *testing.T) {
+	for perMs, want := range map[int]string{0: "ready", 60_000: "blocked"} {
+		r := gradedPipeline(t)
+		r.must(`op queue_set {pattern: "claims/ask/*" budgets {name: "usd" limit: 1 per_ms: %d}}`, perMs)
+		r.postMany(2, &boardpb.Item{Key: "claims/ask/%d"})
+		r.postStep("claims/report", "claims/grade/*")
+		asked := r.finishNext("claims/ask/*")
+		r.finishNext("claims/grade/*")
+		r.wantStatus("claims/report", "blocked")
+		r.reportsUSD("w1", &boardpb.Result{Key: asked, Generation: 1}, 1)
+		r.wantStatus("claims/report", want)
+	}
+}
+
+func TestARuleHasAtMostEightBudgets(t *testing.T) {
+	const set = `op queue_set {pattern: "claims/*" budgets {name: "usd" limit: 1 per_ms: %d}}`
+	r := newRoomyQueue(t)
+	for perMs := range boardpb.MaxBudgets {
+		r.must(set, perMs)
+	}
+	r.refuses(boardpb.Code_CODE_TOO_LARGE, set, 1000)
+}
+
 func TestAnOlderBackupPausesAQueueWithABudget(t *testing.T) {
 	r := newBudgetedQueue(t, 5, 1)
 	r.must(`op queue_set {pattern: "claims/x*" fair: true}`)

@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/budgettext"
 	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/stall"
 )
@@ -23,7 +24,7 @@ var stallAdvice = map[string]string{
 	"no_worker":  "no worker takes its items. Start one: raftboard work $on -- COMMAND",
 	"outage":     "its attempts fail. See why: raftboard failures $on",
 	"postponed":  "its jobs keep postponing, or its workers rest. See the workers and the items: raftboard who$board; raftboard claims $on",
-	"budget":     "a budget is spent. Raise it: raftboard queue limit $rule --budget NAME=AMOUNT",
+	"budget":     "a budget is spent. Raise it: raftboard queue limit $rule --budget $budget",
 	"paused":     "it is paused. Resume it: raftboard queue resume $rule",
 	"rate_limit": "a rate limit is used up. Raise it: raftboard queue limit $rule --rate RATE",
 	"running":    "its jobs are still running, and may hang. See them: raftboard claims $on",
@@ -41,8 +42,12 @@ func NoticeStalls(x *state.Txn) {
 		if x.BoardName() != state.DefaultBoard {
 			onBoard = " -b " + x.BoardName()
 		}
-		cause, rule := causeOfStall(x, t, on, items)
-		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard)
+		cause, hold := causeOfStall(x, t, on, items)
+		rule, spent := hold.Rule.GetPattern(), ""
+		if hold.Budget != nil { // with its window, or the command would add a second budget
+			spent = budgettext.Blank(hold.Budget.Budget)
+		}
+		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", spent)
 		s := t.Stall
 		s.Cause, s.Reason, s.CheckTMs = cause, t.On+" is stalled: "+words.Replace(stallAdvice[cause]), x.T()+min(t.StalledForMs, recheckMs)
 		s.Notified = s.Notified || postNotice(x, t)
@@ -50,8 +55,8 @@ func NoticeStalls(x *state.Txn) {
 	})
 }
 
-// causeOfStall also returns the pattern of the rule that is the cause, if one is.
-func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause, rule string) {
+// causeOfStall also returns the hold that is the cause, if one is.
+func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause string, by state.Hold) {
 	crew := attempts.Crew{Board: x}
 	serving, failing, resting := crew.Condition(on)
 	next, hold := nextItem(x, on)
@@ -59,23 +64,23 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	tried := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2) || items.Delayed > 0 && items.Held+items.Ready == 0
 	switch {
 	case items.Due() == 0 && t.Stall.Parked:
-		return "parked", ""
+		return "parked", state.Hold{}
 	case items.Due() == 0:
-		return "blocked", ""
+		return "blocked", state.Hold{}
 	case hold.Why == boardpb.FieldPaused, hold.Why == boardpb.FieldBudget, hold.Why == boardpb.FieldRateLimit && !tried:
-		return hold.Why, hold.Rule.Pattern
+		return hold.Why, hold
 	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
-		return "no_worker", ""
+		return "no_worker", state.Hold{}
 	case resting > failing && items.Held == 0, failing == 0 && tried && items.Postponed > items.Failed:
-		return "postponed", ""
+		return "postponed", state.Hold{}
 	case (failing > 0 || tried) && !x.HasRoom(0):
-		return "full", ""
+		return "full", state.Hold{}
 	case failing > 0 || tried:
-		return "outage", ""
+		return "outage", state.Hold{}
 	case items.Held > 0:
-		return "running", ""
+		return "running", state.Hold{}
 	}
-	return "busy", ""
+	return "busy", state.Hold{}
 }
 
 // nextItem returns an item that is open to all or assigned to a worker, or else the rule that holds those back.

@@ -12,7 +12,11 @@ export const budgetsInNeed = (rows) =>
 export const budgetTable = (rules) =>
   table(rules, (rule) => rule.pattern, [
     ["Status", () => html`<span class="badge warn">budget</span>`, "status"],
-    ["Queue", (rule) => html`${itemsLink(rule.pattern)}<small class="below">${plural(rule.counts?.ready ?? 0, "ready item")}</small>`, "name"],
+    [
+      "Queue",
+      (rule) => html`${itemsLink(rule.pattern)}<small class="below">${plural(rule.counts?.ready ?? 0, "ready item")}</small>`,
+      "name",
+    ],
     ["Details", ruleBadges, "text"],
     ["Action", limitAction, "action"],
   ]);

@@ -36,7 +36,13 @@ export function reasonOf(claim) {
 }
 
 /** @type {Record<string, string>} */
-const HELD_BACK = { paused: "is paused", running_limit: "is at its running limit", rate_limit: "is at its rate limit", budget: "has spent its budget", budget_reserved: "keeps the rest of its budget for the items that run" };
+const HELD_BACK = {
+  paused: "is paused",
+  running_limit: "is at its running limit",
+  rate_limit: "is at its rate limit",
+  budget: "has spent its budget",
+  budget_reserved: "keeps the rest of its budget for the items that run",
+};
 
 /** Says which rule keeps a ready item from starting. @param {Claim} [claim] */
 export const heldBack = (claim) =>

@@ -79,7 +79,16 @@ export function timeLeft(forecast) {
 const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn" : "plain"}">${text}${reached && " · at the limit"}</span>`;
 
 /** @param {Rule} rule */
-export const ruleBadges = ({ paused, open, max_running, running, rate, recent_grants = 0, fair, budgets = [] }) => html`<span class="badges">
+export const ruleBadges = ({
+  paused,
+  open,
+  max_running,
+  running,
+  rate,
+  recent_grants = 0,
+  fair,
+  budgets = [],
+}) => html`<span class="badges">
   ${paused && badge("paused")}${open && badge("open")}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
