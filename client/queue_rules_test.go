@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"context"
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,6 +94,28 @@ func TestUntilEmptyWaitsThroughAPauseAndForAnOpenQueue(t *testing.T) {
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, succeeds, "jobs/a 1 done", "jobs/b 1 done"), nil)
 		if took := time.Since(began); took < 30*time.Second || took > 32*time.Second {
 			t.Errorf("the worker ended after %v", took)
+		}
+	})
+}
+
+func TestAWorkerWithQuickJobsStopsAtItsBudget(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var keys []string
+		for i := range 150 {
+			keys = append(keys, fmt.Sprint("jobs/", i))
+		}
+		b := newJobBoard(t, 1, state.Level5, jobSettings(0, 0), keys...)
+		b.rule(&boardpb.QueueSet{Pattern: "jobs/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(5.0)}}})
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		var runs atomic.Int32
+		err := b.Work(ctx, client.WorkOptions{Pattern: "jobs/*", Concurrency: 32}, func(_ context.Context, l *client.Lease) (client.Done, error) {
+			runs.Add(1)
+			return client.Done{}, l.Progress("", map[string]float64{"usd": 0.05})
+		})
+		if runs.Load() != 100 {
+			t.Errorf("%d jobs ran on a budget for 100, and the worker ended with %v", runs.Load(), err)
 		}
 	})
 }

@@ -128,7 +128,7 @@ func goOffer(t *testing.T) offer {
 			}
 		}
 	}
-	for _, options := range []any{&boardpb.Item{}, &boardpb.Enqueue{}, &client.ClaimOptions{}, &client.Done{}} {
+	for _, options := range []any{&boardpb.Item{}, &boardpb.Enqueue{}, &boardpb.QueueSet{}, &client.ClaimOptions{}, &client.Done{}} {
 		typ := reflect.TypeOf(options).Elem()
 		for f := range typ.Fields() {
 			fields = append(fields, typ.Name()+"."+f.Name)

@@ -69,3 +69,13 @@ func TestAPostNamesThePauseThatHoldsItsItemsBack(t *testing.T) {
 		ann.call("ok", `paused.*: claims/a\*`, `bb_post {"items":[{"key":"claims/c","text":"t"},{"key":"claims/a","text":"t"}]}`)
 	})
 }
+
+func TestAModelHearsOfASpentBudget(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		must(ann.Client.Board("").SetQueue(t.Context(), &boardpb.QueueSet{Pattern: "claims/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(0.0)}}}))
+		ann.call("ok", `budget usd=0.*Ask your user`, `bb_post {"items":[{"key":"claims/a","text":"t"}]}`)
+		ann.call("ok", `budget usd=0.*Ask your user`, `bb_steer {"action":"resume","keys":["claims/*"]}`)
+		bob.call("timeout", `has spent its budget.*Tell your user`, `bb_claim {"next":"claims/*"}`)
+		bob.call("ok", `has spent its budget`, `bb_claims`)
+	})
+}
