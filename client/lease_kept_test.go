@@ -104,6 +104,22 @@ func TestNoJobRunsAgainForAStoreThatIsDown(t *testing.T) {
 	}
 }
 
+func TestAPostponedItemReturnsToTheMachineThatHasItsOutput(t *testing.T) {
+	withOwnTemp(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 5, jobSettings(0, 0), "jobs/a")
+		uploaded(t, b.Board, "first", nil, client.TransferOptions{})
+		breakStore(t, b.cluster, 2*time.Minute)
+		var runs atomic.Int32
+		opts, keeper := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}, make(chan error)
+		go func(opts client.WorkOptions) { keeper <- b.Work(t.Context(), opts, keepingJob(t, &runs)) }(opts)
+		time.Sleep(100 * time.Millisecond)
+		opts.Loop.Process = &boardpb.Process{Host: "other"}
+		mustBe(t, b.work(opts, succeeds), nil) // it makes no attempt
+		mustBe(t, <-keeper, nil)
+		wantDownload(t, b.Board, "jobs/a", "out", []byte("out"), client.TransferOptions{})
+	})
+}
+
 func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
 	finish := func(b *jobBoard, key string) error {
 		b.enqueue(&boardpb.Item{Key: key})

@@ -13,6 +13,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/units"
+	"raftboard/internal/worker/kept"
 	"raftboard/internal/worker/workerlimit"
 )
 
@@ -28,6 +29,7 @@ func (l *Lease) Postpone(ctx context.Context, d time.Duration) (*boardpb.Result,
 func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason string) (*boardpb.Result, error) {
 	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, RetryAfterMs: wholeMillis(later.delay),
 		PauseWorkerMs: wholeMillis(later.pause), Reason: reason}
+	_, op.KeepsOutput = errors.AsType[*kept.Error](later.cause)
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if refused, ok := errors.AsType[*Error](err); ok {
 		nameInactive(refused.Result, "postponing an item")

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/network/transfer"
 )
 
@@ -166,7 +165,7 @@ func passes(res *boardpb.Result) bool {
 	case boardpb.Outcome_OUTCOME_HELD:
 		return true
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
-		return res.Field != boardpb.FieldFinished && !leaseinfo.PassedOver(res)
+		return res.Field != boardpb.FieldFinished && !res.PassedOver()
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		switch res.Field {
 		case "blocked", boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit, boardpb.FieldBudget, boardpb.FieldBudgetReserved:

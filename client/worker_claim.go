@@ -6,7 +6,6 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -104,7 +103,7 @@ func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Durat
 		w.limitRefused.note()
 		return w.claim(ctx, holding, loop, wait)
 	}
-	if res, err = lenient(res, err); !leaseinfo.PassedOver(res) {
+	if res, err = lenient(res, err); !res.PassedOver() {
 		return leases, pause, err
 	}
 	if (res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut) && !w.backsOff.Swap(true) {

@@ -10,7 +10,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // Explain fills in what a Result says in words, from its fields alone: a remembered
@@ -28,7 +27,7 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	switch r.Message, r.Hint = explainQueue(r); {
 	case r.Field == boardpb.FieldAnswerFull:
 		r.Message, r.Hint = explainAnswerFull()
-	case leaseinfo.PassedOver(r):
+	case r.PassedOver():
 		explainPassedOver(r)
 	case r.Field == boardpb.FieldRunsAlone:
 		first := boardpb.RunsAlone(r.Key) // a repeated answer has lost its text

@@ -5,7 +5,6 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // constant: the operations that claim, or end a wait.
@@ -91,7 +90,7 @@ func passes(r *boardpb.Result) bool {
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		return r.RetryAfterMs > 0 || r.Field == fieldBlocked || isHeldBack(r) // not parked, cancelled or assigned
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
-		return r.Next == 0 && !leaseinfo.PassedOver(r) // the whole queue was seen
+		return r.Next == 0 && !r.PassedOver() // the whole queue was seen
 	}
 	return false
 }

@@ -20,3 +20,12 @@ const (
 	FieldLeftToOtherSlots = "left_to_other_slots" // another slot of the worker may get an item
 	FieldRidingOut        = "riding_out"          // no job has succeeded since the ready items failed
 )
+
+// PassedOver tells that items are ready, but not for the worker that claimed. Such a claim cannot wait in line.
+func (x *Result) PassedOver() bool {
+	switch x.GetField() {
+	case FieldLeftToOthers, FieldBackingOff, FieldLeftToOtherSlots, FieldRidingOut:
+		return x.Outcome == Outcome_OUTCOME_TIMEOUT
+	}
+	return false
+}

@@ -218,6 +218,7 @@ type (
 		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
 		Pause       int64        `json:"pause_worker_ms" doc:"How long your worker gets no item. This claim does not count as an attempt. Without a worker, the item waits instead."`
 		PauseHeader jsonform.Raw `json:"pause_worker" doc:"Instead of pause_worker_ms: the seconds or the date of Retry-After, where 0 means a second."`
+		KeepsOutput bool         `json:"keeps_output" doc:"With a delay: this host has the output of the job, so the item waits for its workers for up to an hour."`
 		Reason      string       `json:"reason" doc:"Why the item goes back. The first 512 bytes are kept."`
 		lastReport
 	}
@@ -235,7 +236,8 @@ func (in failure) op() (*boardpb.Fail, error) {
 func (in release) op() (*boardpb.Release, error) {
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 1)
 	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, 1000)
-	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason}, cmp.Or(err, pauseErr)
+	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason,
+		KeepsOutput: in.KeepsOutput}, cmp.Or(err, pauseErr)
 }
 
 // delayMs reads a time that is given either as in the header Retry-After, or in milliseconds.

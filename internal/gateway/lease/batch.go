@@ -11,7 +11,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/stepkey"
 	"raftboard/internal/network/inprocess"
 )
@@ -90,7 +89,7 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 		}
 		return err == nil && len(got.Grants) == 0, err
 	})
-	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 || leaseinfo.PassedOver(got.Missing) {
+	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 || got.Missing.PassedOver() {
 		return got, err
 	}
 	return ls.awaitBatch(ctx, who, req, count)

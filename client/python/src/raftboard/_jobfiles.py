@@ -207,7 +207,7 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
         place = _kept_for(hold)
         with suppress(OSError):  # The job then runs again.
             place.refused = sizes_in(outputs)
-        space.unstored = place, completion
+        space.unstored, hold.journal.keeps_output = (place, completion), True
         hold.journal.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
         result = base64.b64encode(encode(completion["result"])).decode()

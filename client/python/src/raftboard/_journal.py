@@ -46,6 +46,7 @@ class Journal:
     def __init__(self, session: "Session", grant: Object) -> None:
         self._session, self._grant = session, grant
         self.to_stderr = False  # The worker that started this process keeps the log.
+        self.keeps_output = False  # This machine has output of the job that could not be stored.
         self.closed_at = math.inf
         self._lock = threading.RLock()  # A signal handler may log.
         self._tail = bytearray()

@@ -17,6 +17,7 @@ def release_later(journal: Journal, delay: float | str | None, pause: float | st
         retry_after_ms=None if delay is None else millis(seconds_of(delay)) or 1,
         pause_worker_ms=None if pause is None else millis(seconds_of(pause)) or 1000,
         reason=journal.line(reason) or None,
+        keeps_output=journal.keeps_output or None,
     )
 
 
@@ -30,7 +31,7 @@ def plainer_release(request: Request, refusal: Error) -> Request | None:
     old_node = is_unknown_to_node(refusal)
     if not request.path.endswith("/release") or not (old_node or refusal.json.get("field") == "hook"):
         return None
-    body = given(**decode(request.body) | {"reason": None})
+    body = given(**decode(request.body) | {"reason": None} | ({"keeps_output": None} if old_node else {}))
     if old_node and "pause_worker_ms" in body:
         body["retry_after_ms"] = max(body.get("retry_after_ms", 0), body.pop("pause_worker_ms"))
     return None if body == decode(request.body) else replace(request, body=encode(body))

@@ -189,14 +189,16 @@ raftboard queue limit 'claims/*' --budget usd=50 --budget tokens=90000/m`},
 			return nil
 		},
 		summary: func(c ruleChange) string {
-			if limits := describeLimits(c.after.GetRule()); limits != "" {
+			if limits := describeLimits(c.after.GetRule()); onlyFair(c.after.GetRule()) {
+				return "the groups of " + c.pattern + " take fair turns"
+			} else if limits != "" {
 				return "limited " + c.pattern + " to " + limits
 			}
 			return c.pattern + " has no limit of its own"
 		},
 		remains: func(other *boardpb.QueueRule, items string) string {
 			limits := describeLimits(other)
-			if limits == "" {
+			if limits == "" || onlyFair(other) {
 				return ""
 			}
 			return "also limits " + items + ", to " + limits
@@ -268,4 +270,9 @@ raftboard queue finish 'claims/*'`},
 			}
 			return a.console.Hint("still keeps the queue open for $items; to end that: {queue-finish $pattern}", items, other.Pattern)
 		}})
+}
+
+// onlyFair tells that a rule orders its items and limits none.
+func onlyFair(r *boardpb.QueueRule) bool {
+	return r.GetFair() && r.MaxRunning == 0 && r.Rate == nil && len(r.Budgets) == 0
 }
