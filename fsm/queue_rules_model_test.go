@@ -22,6 +22,9 @@ type ruleWalk struct {
 	items   []*walkItem // the unfinished ones
 	rules   map[string]*walkRule
 	seen    map[string]int
+
+	attempts []*walkAttempt // that may still report
+	reserved []*walkRule    // whose budgets mayGet takes as held back
 }
 
 type walkWorker struct{ name, loop, pattern string }
@@ -31,6 +34,7 @@ type walkItem struct {
 	priority             uint32
 	position             int
 	holder               *walkWorker
+	attempt              *walkAttempt // the newest
 }
 
 func (i *walkItem) ready() bool { return i.holder == nil && i.needs == "" }
@@ -39,6 +43,7 @@ type walkRule struct {
 	pattern string
 	segment int // of a key, which names its group
 	limit   int
+	budget  *walkBudget
 	since   map[string]int // by group; nil unless the rule is fair
 }
 
@@ -55,7 +60,8 @@ func TestRandomWorkUnderRulesGetsWhatANaiveModelGrants(t *testing.T) {
 	for seed := range *queueWalks / 4 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkRules(t, seed, seen) })
 	}
-	for _, what := range []string{"overtook by claim_next", "overtook by complete", "overtook by work_batch", "overtook by enqueue", "nested turns"} {
+	for _, what := range []string{"overtook by claim_next", "overtook by complete", "overtook by work_batch", "overtook by enqueue", "nested turns",
+		"spent budget", "spent window", "count of a removed item"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -77,7 +83,9 @@ func walkRules(t *testing.T, seed uint64, seen map[string]int) {
 		if step%50 == 49 {
 			w.twin = w.restored()
 		}
-		w.step(step/60%2 == 0)
+		if w.step(step/60%2 == 0); seed%2 == 1 {
+			w.budgetStep()
+		}
 	}
 	olderSnapshotsRestore(t, w.fsm.View())
 }
@@ -156,12 +164,14 @@ func (w *ruleWalk) arrives(item *walkItem) {
 func (w *ruleWalk) end(item *walkItem) {
 	next := &boardpb.ClaimNext{Pattern: item.holder.pattern, DurationMs: new(int64(3_600_000))}
 	done := &boardpb.Complete{Key: item.key, Generation: w.board().Lease(item.key).Generation}
-	if w.dice.IntN(2) == 0 && (len(w.waiting()) == 0 || !w.heldBack(item)) { // the room under a limit would go to a waiting claim
+	if w.dice.IntN(2) == 0 && (len(w.waiting()) == 0 || !w.heldBack(item) && len(w.budgetsOf(item.key)) == 0) { // the room under a limit would go to a waiting claim
 		done.Next = next
 	}
 	complete := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: done}}
-	w.send(item.holder, anyOf(w, complete, complete, complete, batchOf(stepOf("", done), stepOf("", next), stepOf("", next)),
-		w.command("%s %s gen=%d", anyOf(w, "release", "fail"), done.Key, done.Generation)))
+	c := anyOf(w, complete, complete, complete, batchOf(stepOf("", done), stepOf("", next), stepOf("", next)),
+		w.command("%s %s gen=%d", anyOf(w, "release", "fail"), done.Key, done.Generation))
+	c.WithReport = w.report(item.attempt, item.holder)
+	w.send(item.holder, c)
 }
 
 func (w *ruleWalk) worker(loop string) *walkWorker {
@@ -175,8 +185,10 @@ func (w *ruleWalk) waiting() (workers []*walkWorker) {
 
 // send applies a command, and follows its events one by one.
 func (w *ruleWalk) send(from *walkWorker, c *boardpb.Command) {
-	c.Board, c.Loop, c.IdempotencyKey, c.Actor = "default", from.loop, fmt.Sprint("k", w.tick()), everyRole()
-	c.Actor.Principal = from.name
+	if from != nil {
+		c.Board, c.Loop, c.IdempotencyKey, c.Actor = "default", from.loop, fmt.Sprint("k", w.tick()), everyRole()
+		c.Actor.Principal = from.name
+	}
 	rev, m := w.board().Rev(), c.ProtoReflect()
 	if got := w.apply(c); got.Code != boardpb.Code_CODE_UNSPECIFIED && c.GetTxn() == nil {
 		w.t.Fatalf("%v was answered %v", c, got)
@@ -190,22 +202,25 @@ func (w *ruleWalk) send(from *walkWorker, c *boardpb.Command) {
 		return true
 	})
 	for _, worker := range w.waiting() {
-		if want, _ := w.next(worker); want != nil {
-			w.t.Fatalf("after %v, %s waits although it could have %s", c, worker.name, want.key)
+		if may, _ := w.mayGet(worker, nil); !may {
+			w.t.Fatalf("after %v, %+v waits although it could have an item", c, worker)
 		}
 	}
+	w.checkSums(c)
 }
 
 func (w *ruleWalk) follow(ev *boardpb.Event, item *walkItem, command string) {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_CLAIM:
 		worker := w.worker(ev.Loop)
-		if want, urgent := w.next(worker); want != item {
+		if may, overtakes := w.mayGet(worker, item); !may {
+			want, _ := w.next(worker)
 			w.t.Fatalf("%s gave %s to %+v, want %+v", command, item.key, worker, want)
-		} else if want != urgent {
+		} else if overtakes {
 			w.seen["overtook by "+command]++
 		}
-		item.holder = worker
+		item.holder, item.attempt = worker, &walkAttempt{key: item.key, generation: ev.Generation, holder: worker}
+		w.attempts = append(w.attempts, item.attempt)
 		for _, r := range w.outermostFirst(item.key) {
 			if r.since != nil {
 				r.since[r.group(item.key)] = w.tick()
@@ -231,7 +246,7 @@ func (w *ruleWalk) running(r *walkRule, group string) int {
 }
 
 func (w *ruleWalk) heldBack(item *walkItem) bool {
-	return slices.ContainsFunc(w.outermostFirst(item.key), func(r *walkRule) bool { return r.limit > 0 && w.running(r, "") >= r.limit })
+	return slices.ContainsFunc(w.outermostFirst(item.key), func(r *walkRule) bool { return r.limit > 0 && w.running(r, "") >= r.limit || w.overBudget(r) })
 }
 
 // next is the item that a worker must get, and the one that it would get without fair turns.

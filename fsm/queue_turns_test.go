@@ -50,6 +50,19 @@ func TestAGroupThatIsPassedOverGivesWayToTheNext(t *testing.T) {
 	}
 }
 
+func TestAGroupWithFilesKeepsItsTurnForAWorkerThatTakesThem(t *testing.T) {
+	r := newTurnsRig(t, true)
+	r.postMany(3, &boardpb.Item{Key: "claims/a/%d"})
+	r.postItems([]*boardpb.Item{{Key: "claims/b/0", Value: []byte("1"), Attachments: []*boardpb.Attachment{r.storeFile(1)}}})
+	for i, want := range []string{"claims/a/0", "claims/a/1", "claims/b/0"} {
+		c := r.command("claim_next claims/**")
+		c.TakesAttachments = i == 2
+		if got := r.apply(c); got.Key != want {
+			t.Fatalf("claim %d got %v, want %s", i, got, want)
+		}
+	}
+}
+
 // BenchmarkFairTurns claims from 100,000 items of 10,000 groups, which were posted mixed or group by group. A machine
 // with the rule and one without it take turns, so that noise hits both. The jobs complete outside the measured time.
 func BenchmarkFairTurns(b *testing.B) {

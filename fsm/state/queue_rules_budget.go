@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/planted"
 )
 
 // A rule stores the sums of its budgets itself, so they outlive the items. QueueBudget in board.proto says what counts.
@@ -65,6 +66,9 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 	x.changeBudgets(key, func(s *boardpb.Spending) {
 		if !counts(s) {
 			return
+		}
+		if all := x.s.cluster.Leaderships; planted.Bug("M64") && len(s.Spent) > 0 && s.Spent[0].TMs < all[len(all)-1].TMs { // the bug: a new leader counts from zero
+			s.Spent = nil
 		}
 		if addRise(s, x.T(), before, c.Value); p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
 			s.RunningCost += c.Value - before

@@ -33,6 +33,7 @@ type turnGroup struct {
 	touched   bool // it is in Txn.turns
 	rule      *ruleIndex
 	lanes     []lane
+	room      [1]lane                     // for those: most groups have one, and a claim then follows no pointer to it
 	record    *summed[*boardpb.GroupTurn] // if it is known, which saves a grant the search
 }
 
@@ -59,7 +60,7 @@ func (r *ruleIndex) groupOf(key string) *turnGroup {
 	if r.recent == nil || r.recent.name() != name {
 		if r.recent = r.groups[name]; r.recent == nil {
 			r.recent = &turnGroup{id: r.pattern.text + " " + name, rule: r}
-			r.groups[r.recent.name()] = r.recent
+			r.groups[r.recent.name()], r.recent.lanes = r.recent, r.recent.room[:0]
 		}
 	}
 	return r.recent

@@ -42,7 +42,9 @@ func (g *turnGroup) move(to standing) {
 func (s *section) lane(g *turnGroup) *lane {
 	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
 	if i < 0 {
-		i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s})
+		if i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s}); i > 0 {
+			clear(g.room[:]) // the lanes have moved out
+		}
 		s.turns.Set(g.turn())
 	}
 	return &g.lanes[i]

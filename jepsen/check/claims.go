@@ -214,6 +214,8 @@ func (q *queueModel) apply(r *history.Applied, taken selected) {
 		q.edit(r, o.EditItems, taken)
 	case *boardpb.Command_QueueSet:
 		q.setRule(o.QueueSet)
+	case *boardpb.Command_Report:
+		q.count(r)
 	case *boardpb.Command_Unpark:
 		if it := q.byKey[o.Unpark.Key]; it != nil {
 			it.parked = false

@@ -11,6 +11,7 @@ func (e *evidence) lists() []Finding {
 func (e *evidence) work() []Finding {
 	found := Work(e.History, e.order, e.windows)
 	_, claims := Claims(e.Run.Board, e.order)
+	claims = append(claims, e.order.queue.checkSums(e.Ops)...)
 	found = append(found, claims...)
 	found = append(found, Outside(e.History, e.windows)...)
 	found = append(found, Registers(e.decided, patience)...) // tallies, drafts, plans

@@ -32,13 +32,16 @@ const (
 // steeringStates are those that the workload work goes on for until it has met them.
 func steeringStates() []State {
 	return []State{CancelWon, CompletionWon, CancelledDependent, Retried, Edited, Postponed, TimedOut, Served,
-		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain}
+		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain, HeldByBudget, TookTurns}
 }
 
 // outOfReach tells that a state needs steering, and that the cluster stayed below the feature level for it.
 func outOfReach(h *history.History, s State) bool {
 	answered := func(answer string) bool {
 		return slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == history.QueueSet && op.Result.Answer == answer })
+	}
+	if s == HeldByBudget || s == TookTurns { // they need feature level 5
+		return answered("not_active") && !slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == history.ReadBudget })
 	}
 	return (s == RateOverElection || slices.Contains(steeringStates(), s)) && answered("not_active") && !answered("ok")
 }
@@ -55,6 +58,8 @@ type queueRule struct {
 	maxRunning     uint32
 	rate           *boardpb.Rate
 	grants         []int64 // the board time of each grant since the rate was set
+	budget         *budget
+	overtaken      map[overtaking]bool // nil unless the rule is fair
 }
 
 // usedUp tells whether the window that ends now has room for no further grant.
@@ -77,6 +82,15 @@ func (q *queueModel) setRule(o *boardpb.QueueSet) {
 	}
 	if o.Open != nil {
 		rule.open, rule.finished = *o.Open, !*o.Open
+	}
+	if o.GetFair() && rule.overtaken == nil {
+		rule.overtaken = map[overtaking]bool{}
+	}
+	for _, b := range o.Budgets {
+		if rule.budget == nil {
+			rule.budget = &budget{totals: map[leaseName]float64{}, sums: map[string]float64{}}
+		}
+		rule.budget.limit = b.GetLimit()
 	}
 	if o.Rate != nil {
 		if rule.rate = o.Rate; o.Rate.Count == 0 {
@@ -119,6 +133,11 @@ func (q *queueModel) obstacles(it *queuedItem, caller string, now int64) (all []
 		}
 		if n := q.running(rule); rule.maxRunning > 0 && n >= rule.maxRunning {
 			add(HeldByLimit, "Q12", "%d items of %s were running and the limit is %d", n, rule.pattern, rule.maxRunning)
+		}
+		if b := rule.budget; b != nil && b.sum >= b.limit {
+			add(HeldByBudget, "Q17", "%s had spent %v of its budget of %v", rule.pattern, b.sum, b.limit)
+		} else if b != nil && q.running(rule) > 0 { // the board may keep the rest for them
+			all = append(all, obstacle{})
 		}
 		if rule.usedUp(now) {
 			add(HeldByRate, "Q13", "%s had had its %d grants within the last %d ms", rule.pattern, rule.rate.Count, rule.rate.PerMs)
@@ -176,7 +195,7 @@ func (q *queueModel) noteReady(key string) {
 	}
 }
 
-// checkSteered judges a grant by Q11 to Q15, and counts it against the rates.
+// checkSteered judges a grant by Q11 to Q15, Q17 and Q19, and counts it against the rates.
 func (q *queueModel) checkSteered(r *history.Applied, it *queuedItem) {
 	for _, o := range q.obstacles(it, r.Command.Actor.GetPrincipal(), r.T) {
 		if o.broke != nil {
@@ -184,6 +203,9 @@ func (q *queueModel) checkSteered(r *history.Applied, it *queuedItem) {
 		}
 	}
 	for _, rule := range q.rules {
+		if rule.overtaken != nil && matchesAny(it.key, rule.pattern) {
+			q.checkTurn(r, rule, it)
+		}
 		if rule.rate.GetCount() > 0 && matchesAny(it.key, rule.pattern) {
 			rule.grants = append(rule.grants, r.T)
 		}
@@ -207,6 +229,11 @@ func (q *queueModel) cancel(r *history.Applied, taken selected) {
 	q.met[CancelledDependent] += len(taken.dependents)
 	for _, it := range q.itemsOf(taken) {
 		it.cancelled, it.parked, it.delayedUntil = true, false, 0
+		for _, rule := range q.rules {
+			if matchesAny(it.key, rule.pattern) { // a group that loses its last ready item stops waiting
+				clear(rule.overtaken)
+			}
+		}
 	}
 }
 

@@ -55,6 +55,13 @@ func (b *traceOf) mustWaitFor(key string) *traceOf {
 	return b
 }
 
+// costs reports a total of generation 1.
+func (b *traceOf) costs(key string, usd float64) *traceOf {
+	op := &boardpb.Report{Attempts: []*boardpb.AttemptReport{{Key: key, Generation: 1, Counts: []*boardpb.Count{{Name: "usd", Value: usd}}}}}
+	b.do("a", 0, &boardpb.Command{Op: &boardpb.Command_Report{Report: op}}, tallied(0, 0))
+	return b
+}
+
 func TestTheSteeringCheckersJudgeHandWrittenHistories(t *testing.T) {
 	const cancelled, isDone = boardpb.ItemStatus_ITEM_STATUS_CANCELLED, boardpb.ItemStatus_ITEM_STATUS_DONE
 	one := func() *traceOf { return queueTrace().enqueue(&boardpb.Item{Key: gpu1}) }
@@ -70,6 +77,9 @@ func TestTheSteeringCheckersJudgeHandWrittenHistories(t *testing.T) {
 	rated := func() *traceOf {
 		return threeItems().rule(&boardpb.QueueSet{Rate: &boardpb.Rate{Count: 2, PerMs: 3200}}).
 			holds(gpu1).finishes(gpu1).at(21_000).holds(gpu2).finishes(gpu2)
+	}
+	paid := func() *traceOf {
+		return threeItems().rule(&boardpb.QueueSet{Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(4.0)}}}).holds(gpu1).costs(gpu1, 2).finishes(gpu1)
 	}
 	assigned := func() *traceOf { return queueTrace().enqueue(&boardpb.Item{Key: gpu1, Assignee: "b"}) }
 	last := func(after string) *traceOf {
@@ -105,6 +115,9 @@ func TestTheSteeringCheckersJudgeHandWrittenHistories(t *testing.T) {
 		{"nothing after the pause", "Q8", "", paused().rule(&boardpb.QueueSet{Paused: new(false)}).getsNothing()},
 		{"a pause without items proves nothing", "", "", queueTrace().rule(&boardpb.QueueSet{Paused: new(true)}).getsNothing()},
 
+		{"nothing after a late report has spent the budget", "", check.HeldByBudget, paid().costs(gpu1, 4).getsNothing()},
+		{"a grant after that", "Q17", "", paid().costs(gpu1, 4).holds(gpu2)},
+		{"a repeated report spends the budget", "Q8", "", paid().costs(gpu1, 2).getsNothing()},
 		{"nothing while the rate is used up", "", check.HeldByRate, rated().at(23_199).getsNothing()},
 		{"a grant within the window", "Q13", "", rated().at(23_199).gets(gpu3)},
 		{"a grant when the window has moved on", "", "", rated().at(23_200).gets(gpu3)},
@@ -135,12 +148,34 @@ func TestTheSteeringCheckersJudgeHandWrittenHistories(t *testing.T) {
 			met, found := check.Claims(theBoard, c.trace.agreed(t))
 			fires(t, c.want, found)
 			for _, state := range []check.State{check.CancelWon, check.CompletionWon, check.HeldByLimit, check.HeldByPause, check.HeldByRate,
-				check.RateOverElection, check.HeldForAssignee, check.BlockedAgain, check.HeldByOpenQueue} {
+				check.RateOverElection, check.HeldForAssignee, check.BlockedAgain, check.HeldByOpenQueue, check.HeldByBudget} {
 				if (met[state] > 0) != (state == c.met) {
 					t.Errorf("met %q %d times", state, met[state])
 				}
 			}
 		})
+	}
+}
+
+func TestAGrantOutOfTurnIsFound(t *testing.T) {
+	const teams, red1, red2, blue = "claims/*/*", "claims/red/1", "claims/red/2", "claims/blue/1"
+	for granted, want := range map[string]string{blue: "", red2: "Q19"} {
+		for _, stillRuns := range []bool{true, false} {
+			b := newTrace().lead(2).at(20_000)
+			settings := &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: teams, Mode: boardpb.Mode_MODE_LEASED}}}
+			b.raw(&boardpb.Command{Op: &boardpb.Command_BoardCreate{BoardCreate: &boardpb.BoardCreate{Name: theBoard, Settings: settings}}}, ok(1, 0))
+			b.do("", 0, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: &boardpb.QueueSet{Pattern: teams, Fair: new(true)}}}, tallied(1, 0))
+			b.enqueue(&boardpb.Item{Key: red1}, &boardpb.Item{Key: red2}, &boardpb.Item{Key: blue})
+			for _, key := range []string{red1, granted} {
+				b.do("a", 0, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: teams}}},
+					&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: 1, DurationMs: 1000})
+				if !stillRuns {
+					b.finishes(key)
+				}
+			}
+			_, found := check.Claims(theBoard, b.agreed(t))
+			fires(t, want, found)
+		}
 	}
 }
 

@@ -317,6 +317,8 @@ func stateWords() map[check.State]string {
 		check.Served:             "a claim waited on the board, and got an item",
 		check.HeldByPause:        "only a pause kept a claim from an item",
 		check.HeldByLimit:        "only a running limit kept a claim from an item",
+		check.HeldByBudget:       "only a spent budget kept a claim from an item",
+		check.TookTurns:          "a fair rule chose between groups",
 		check.HeldByRate:         "only a rate kept a claim from an item",
 		check.RateOverElection:   "a new leader began while a rate allowed no further grant",
 		check.HeldForAssignee:    "only its assignee kept a claim from an item",

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,6 +92,8 @@ var workMutants = []struct {
 			a.Result, a.ResultHash = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.Command.GetComplete().Key, Rev: a.Result.Rev}, "changed"
 		})
 	}},
+	{"a count was lost", "Q18", func(h *history.History) { shiftLastSum(h, -1) }},
+	{"a count was doubled", "Q18", func(h *history.History) { shiftLastSum(h, +1) }},
 	{"completed twice", "Q1", func(h *history.History) {
 		everywhere(h, lateComplete, func(a *history.Applied) {
 			a.Result, a.ResultHash = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.Command.GetComplete().Key, Rev: a.Result.Rev}, "changed"
@@ -209,6 +212,16 @@ func validWork(t *testing.T) *history.History {
 		if broken || seed == 15 {
 			report(t, h, found)
 			t.FailNow()
+		}
+	}
+}
+
+// shiftLastSum changes what the last read of the budget saw.
+func shiftLastSum(h *history.History, by int) {
+	for i, op := range slices.Backward(h.Ops) {
+		if sum, err := strconv.Atoi(op.Result.Value); op.Kind == history.ReadBudget && err == nil {
+			h.Ops[i].Result.Value = strconv.Itoa(sum + by)
+			return
 		}
 	}
 }

@@ -35,11 +35,17 @@ type lane struct {
 	name      string // its keys begin with claims/NAME-
 	workers   int
 	crashes   bool // the first worker does, and its lease counts as running until it expires
+	paid      bool // its keys are paidItems instead, and its jobs report what they cost
 	timeLimit time.Duration
 	script    func(*script)
 }
 
-func (l *lane) pattern() string { return "claims/" + l.name + "-*" }
+func (l *lane) pattern() string {
+	if l.paid {
+		return paidItems
+	}
+	return "claims/" + l.name + "-*"
+}
 
 func lanes() []*lane {
 	return []*lane{
@@ -48,6 +54,7 @@ func lanes() []*lane {
 		{name: "assigned", workers: 2, timeLimit: time.Second, script: (*script).assign},
 		{name: "crawl", workers: 2, script: (*script).crawl},
 		{name: "drill", script: (*script).drill},
+		{name: "paid", workers: 3, crashes: true, paid: true, script: (*script).pay},
 	}
 }
 
@@ -146,6 +153,8 @@ func (s *staff) liftRules() {
 		if rule := row.Rule; rule.Paused || rule.Open || rule.Rate != nil {
 			lift := &boardpb.QueueSet{Pattern: rule.Pattern, Paused: new(false), Open: new(false), Rate: &boardpb.Rate{}}
 			_, _ = s.send(s.hard, s.poster, history.Op{Client: "poster", Kind: history.QueueSet, Key: rule.Pattern}, queueSetOf(lift), callPatience)
+		} else if len(rule.Budgets) > 0 {
+			_, _ = s.send(s.hard, s.poster, history.Op{Client: "poster", Kind: history.QueueSet, Key: rule.Pattern}, queueSetOf(budgetOf(1e9)), callPatience)
 		}
 	}
 }

@@ -63,6 +63,7 @@ func (Work) Settings() *boardpb.BoardSettings {
 		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items of the fault tests", MaxAttempts: maxAttempts},
 		{Pattern: results, Mode: boardpb.Mode_MODE_OWNED, Purpose: "what workers made"},
 		{Pattern: tallies, Mode: boardpb.Mode_MODE_SHARED, Purpose: "what all workers change"},
+		{Pattern: paidItems, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items under a budget", MaxAttempts: maxAttempts},
 	}}
 }
 
@@ -92,6 +93,7 @@ type staff struct {
 	done   atomic.Int64                                                 // completions that were acknowledged
 
 	steering atomic.Bool  // the cluster's feature level allows it
+	paying   atomic.Bool  // and budgets too
 	lost     atomic.Int64 // when the last call ended that may still add work; 0: none did
 }
 
@@ -134,6 +136,11 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 	s.post(posting)
 	steerer.Wait()
 	s.awaitAll()
+	dismiss()
+	unwatch()
+	if group.Wait(); s.paying.Load() { // no report is under way now, so the sum must be exact
+		s.readBudget("poster", c)
+	}
 	return nil
 }
 
@@ -198,10 +205,14 @@ func (s *staff) awaitAll() {
 		if lost := time.Duration(s.lost.Load()); err != nil || lost > 0 && s.env.Log.Now() < lost+straggler {
 			continue
 		}
+		var left uint64
 		for _, n := range got.Counts {
-			if n.Pattern == items && n.Done+cancelled+uint64(s.work.Backlog) == n.Entries {
-				return
+			if n.Pattern == items || n.Pattern == paidItems {
+				left += n.Entries - n.Done
 			}
+		}
+		if left == cancelled+uint64(s.work.Backlog) {
+			return
 		}
 	}
 }
@@ -210,7 +221,7 @@ func (s *staff) awaitAll() {
 func (s *staff) unpark(ctx context.Context, web *httpCaller) {
 	defer web.close()
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-2)
-	parked := &wirepb.LeasesQuery{Pattern: items, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}
+	parked := &wirepb.LeasesQuery{Pattern: "claims/**", States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}
 	for rest(ctx, time.Second/2) {
 		got, _, err := b.Leases(ctx, parked, client.ReadOptions{})
 		if err != nil {

@@ -239,6 +239,8 @@ func steering() []Mutant {
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q12"), Driver: Sim},
 		{Name: "M49", What: "a new leadership forgets the grants that count against a rate", Where: "fsm/state/queue_rules_hold.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q13"), Driver: Sim},
+		{Name: "M64", What: "a new leadership counts a budget from zero", Where: "fsm/state/queue_rules_budget.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("Q17", "Q18"), Driver: Sim},
 		{Name: "M50", What: "a waiting claim gets an item that is assigned to somebody else", Where: "fsm/board/wait_serve.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q14"), Driver: Sim},
 		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/queue_after.go",
