@@ -107,7 +107,7 @@ func TestAPauseStopsTheWorkerOrAtLevel4TheItem(t *testing.T) {
 				} else {
 					b.wantError(b.Work(t.Context(), opts, job), nil)
 				}
-				_, row := b.logOf("jobs/a")
+				row := b.item("jobs/a").Previous[1]
 				if last.Postponed != 1 || last.Done != 2 || !waited["jobs/a"] || waited["jobs/b"] != (level == 5) ||
 					strings.Contains(reported, "cannot pause") != (level == 4) || strings.Contains(row.Reason, "429 for ***") != (level == 5) {
 					t.Errorf("level %d, batches %v: %+v, waited %v, reported %q, reason %q", level, batches, last, waited, reported, row.Reason)

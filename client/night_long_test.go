@@ -28,17 +28,17 @@ func TestANightOfEightHours(t *testing.T) {
 		sizes := map[string]int{"red": 1200, "blue": 1700}
 		b := newJobBoard(t, 3, 5, &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: "claims/**", Mode: boardpb.Mode_MODE_LEASED}}})
 		setBudget := func(team string, tokens float64) {
-			b.rule(&boardpb.QueueSet{Pattern: "claims/run/" + team + "/*", Budgets: []*boardpb.QueueBudget{{Name: "tokens", Limit: &tokens}}})
+			b.rule(&boardpb.QueueSet{Pattern: "claims/team-" + team + "/*", Budgets: []*boardpb.QueueBudget{{Name: "tokens", Limit: &tokens}}})
 		}
-		b.rule(&boardpb.QueueSet{Pattern: "claims/run/**", Fair: new(true)})
+		b.rule(&boardpb.QueueSet{Pattern: "claims/team-*/*", Fair: new(true)})
 		setBudget("red", redBudget)
 		setBudget("blue", 9_000_000)
-		res, err := b.AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "night", Event: boardpb.TriggerEvent_TRIGGER_EVENT_STALLED, On: "claims/run/**", Post: "claims/notify/"})
+		res, err := b.AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "night", Event: boardpb.TriggerEvent_TRIGGER_EVENT_STALLED, On: "claims/team-*/*", Post: "claims/notify/"})
 		ok(t, "add the trigger", res, err)
 		for _, team := range []string{"red", "blue"} {
 			var items []*boardpb.Item
 			for n := range sizes[team] {
-				items = append(items, &boardpb.Item{Key: fmt.Sprintf("claims/run/%s/%d", team, n)})
+				items = append(items, &boardpb.Item{Key: fmt.Sprintf("claims/team-%s/%d", team, n)})
 			}
 			b.postAll(items...)
 		}
@@ -50,8 +50,8 @@ func TestANightOfEightHours(t *testing.T) {
 		provider := func(host, key string) (tokens float64, _ error) {
 			mu.Lock()
 			defer mu.Unlock()
-			parts, at := strings.Split(key, "/"), time.Since(began)
-			n, _ := strconv.Atoi(parts[3])
+			parts, at := strings.Split(strings.TrimPrefix(key, "claims/team-"), "/"), time.Since(began)
+			n, _ := strconv.Atoi(parts[1])
 			switch calls++; {
 			case 2*time.Hour <= at && at < 2*time.Hour+20*time.Minute:
 				return 0, errors.New("503")
@@ -63,7 +63,7 @@ func TestANightOfEightHours(t *testing.T) {
 				return 0, errors.New("400")
 			}
 			tokens = float64(900 + n*37%201)
-			billed[parts[2]] += tokens
+			billed[parts[0]] += tokens
 			paid[key]++
 			return tokens, nil
 		}
@@ -72,7 +72,7 @@ func TestANightOfEightHours(t *testing.T) {
 		defer workers.Wait()
 		defer stop()
 		for _, host := range []string{"good", "gpu", "poor"} {
-			opts := client.WorkOptions{Pattern: "claims/run/**", Concurrency: 4, MaxAttempts: 3, RideOut: 30 * time.Minute, TimeLimit: 10 * time.Minute,
+			opts := client.WorkOptions{Pattern: "claims/team-*/*", Concurrency: 4, MaxAttempts: 3, RideOut: 30 * time.Minute, TimeLimit: 10 * time.Minute,
 				Duration: 15 * time.Second, Loop: client.LoopOptions{Process: &boardpb.Process{Host: host}}}
 			workers.Go(func() {
 				b.wantError(b.agent(host).Work(ctx, opts, func(_ context.Context, l *client.Lease) (client.Done, error) {
@@ -109,13 +109,13 @@ func TestANightOfEightHours(t *testing.T) {
 		}
 		check := func(team string, finished bool) (spent float64) {
 			for n := range sizes[team] {
-				l := b.item(fmt.Sprintf("claims/run/%s/%d", team, n))
+				l := b.item(fmt.Sprintf("claims/team-%s/%d", team, n))
 				want := map[bool]boardpb.ItemStatus{true: boardpb.ItemStatus_ITEM_STATUS_PARKED, false: boardpb.ItemStatus_ITEM_STATUS_DONE}[isBad(n)]
 				if l.Status() != want && (finished || l.Status() != boardpb.ItemStatus_ITEM_STATUS_READY) {
 					t.Fatalf("want %v: %v", want, l)
 				}
 			}
-			rules, _, err := b.Rules(t.Context(), "claims/run/"+team+"/*", client.ReadOptions{})
+			rules, _, err := b.Rules(t.Context(), "claims/team-"+team+"/*", client.ReadOptions{})
 			b.wantError(err, nil)
 			row := rules.Rules[slices.IndexFunc(rules.Rules, func(r *wirepb.RuleRow) bool { return len(r.Rule.Budgets) > 0 })]
 			mu.Lock()

@@ -139,6 +139,19 @@ func troubledRuns() map[string]troubledRun {
 		"a command that never works": {items: 100, bad: itemsBetween(0, 100), machines: []machine{{opts: untilEmpty(4)}, {opts: untilEmpty(1)}}, within: 6 * s},
 		"the same with idle slots":   {items: 10, bad: itemsBetween(0, 10), machines: []machine{{opts: untilEmpty(32)}}, within: 7 * s},
 		"the same in batches":        {items: 100, bad: itemsBetween(0, 100), machines: []machine{{opts: untilEmpty(2), batch: 8}}, within: 7 * s},
+		"an item that always gets a 429": {items: 21, job: s, within: 110 * s, check: doneBy(30*s, 20), machines: []machine{{opts: patient(1), job: func(l *client.Lease, at time.Duration) error {
+			if l.Key() == itemKey(0) && at < 100*s {
+				return client.PauseWorker(2*s, nil)
+			}
+			return nil
+		}}}},
+		"an outage at the end, after passing errors": {items: 200, job: s, outage: [2]time.Duration{45 * s, 70 * s}, within: 2 * m,
+			machines: []machine{{opts: patient(4), job: func(l *client.Lease, _ time.Duration) error {
+				if l.Attempt() == 1 && l.Key()[len(l.Key())-1] == '0' {
+					return errors.New("connection reset")
+				}
+				return nil
+			}}}},
 		"jobs that poll": {items: 40, job: s, bad: itemsBetween(10, 13), within: 80 * s, machines: []machine{{opts: patient(4), job: func(l *client.Lease, at time.Duration) error {
 			if at < m {
 				return client.RetryAfter(5*s, errors.New("not yet"))
@@ -181,6 +194,7 @@ func (r troubledRun) play(t *testing.T, level uint32) (took time.Duration) {
 		for n := range r.items {
 			items = append(items, &boardpb.Item{Key: itemKey(n), DelayMs: int64(n) * r.every.Milliseconds()})
 		}
+		items[0].Priority = new(uint32(1)) // so that it comes first again and again
 		b.postAll(items...)
 		began := time.Now()
 		ctx, stop := context.WithCancel(t.Context())

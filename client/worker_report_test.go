@@ -1,3 +1,5 @@
+//go:build medium || long
+
 package client_test
 
 import (

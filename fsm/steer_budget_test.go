@@ -198,3 +198,16 @@ func TestAnOlderBackupPausesAQueueWithABudget(t *testing.T) {
 		t.Error(rules, err)
 	}
 }
+
+func TestARerunThatReportsNothingIsNoticed(t *testing.T) {
+	r := newBudgetedQueue(t, 50, 1)
+	r.completesForUSD(r.claimForADay(), 1)
+	r.now += 1000
+	r.must(`op reopen {key: "claims/job-0"}`)
+	again := r.claimForADay()
+	r.ends("complete", again)
+	silent := r.firstBudget().Unreported
+	if r.reportsUSD("w1", again, 1); silent != 1 || r.firstBudget().Unreported != 0 {
+		t.Errorf("%d were unreported, and after a late report the budget is %v", silent, r.firstBudget())
+	}
+}

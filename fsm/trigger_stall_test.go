@@ -143,6 +143,22 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 		"a daily rate":     {cause: "rate_limit", items: 2, first: rule("rate {count: 1 per_ms: 86400000}")},
 		"the rest parked":  {cause: "parked", items: 6, first: parkAfterOne(5)},
 		"a parked trickle": {cause: "parked", minute: func(r stallRig) { r.must("enqueue claims/job-%d 1", r.now); r.attempt("fail", "park: true") }},
+		"a cancelled need": {cause: "blocked", items: 1, first: func(r stallRig) {
+			r.postMany(1, &boardpb.Item{Key: "claims/job-last%d", Needs: []string{"claims/job-0"}})
+			r.must(`op cancel_items {items {pattern: "claims/job-0"}}`)
+		}},
+		"a cancelled pipeline": {items: 1, first: func(r stallRig) {
+			r.postMany(1, &boardpb.Item{Key: "claims/job-last%d", Needs: []string{"claims/job-0"}})
+			r.must(`op cancel_items {items {pattern: "claims/job-*"}}`)
+		}},
+		"failing beside a budget": {cause: "outage", items: 2, first: func(r stallRig) {
+			r.hire()
+			r.must(`op queue_set {pattern: "claims/job-0" budgets {name: "usd" limit: 0}}`)
+		}, minute: func(r stallRig) {
+			if got := r.run(`op claim_next {pattern: "claims/job-*"}`); got.Generation > 0 {
+				r.must("op fail {key: %q generation: %d retry_after_ms: 61000}", got.Key, got.Generation)
+			}
+		}},
 		"a parked need": {cause: "blocked", items: 2, first: func(r stallRig) {
 			r.postMany(1, &boardpb.Item{Key: "claims/job-last%d", Needs: []string{"claims/job-1"}})
 			parkAfterOne(1)(r)
@@ -190,6 +206,17 @@ func TestAStallFiresAgainOnlyAfterProgress(t *testing.T) {
 	if ready := r.board().Counts()[0].Ready; ready != 2 {
 		t.Errorf("%d items are ready, so a notice has fired a trigger", ready)
 	}
+}
+
+func TestAParkedTrialDoesNotSilenceTheNextRun(t *testing.T) {
+	r := newStallRig(t, 1)
+	r.attempt("fail", "park: true")
+	r.pass(60)
+	r.must("enqueue claims/job-new 1")
+	r.pass(14)
+	r.want("parked", "")
+	r.pass(2)
+	r.want("no_worker parked", "no_worker")
 }
 
 func TestAStallInForksRestoresAndClosedBoards(t *testing.T) {

@@ -138,3 +138,34 @@ func TestRandomTroubleNeverWedgesAQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingLastAttemptsHideNoNewItem(t *testing.T) {
+	a := queueOfItems(t, 100).slot("a", "1", "policy {ride_out_ms: 1800000}")
+	const claim = `op claim_next {pattern: "claims/*" max_attempts: 2}`
+	var batch []*boardpb.Result
+	for range 100 {
+		batch = append(batch, a.must(claim))
+	}
+	for _, grant := range batch {
+		a.ends("fail", grant)
+	}
+	a.must("enqueue claims/new 1")
+	a.ends("complete", a.must(claim))
+	if got := a.must(claim); got.Key != "claims/0" {
+		t.Error(got)
+	}
+}
+
+func TestFailuresWaitNeitherForAStrangerNorLongWithoutARideOut(t *testing.T) {
+	for _, process := range []string{"", "slot: 0 policy {slots: 2 ride_out_ms: 0}"} {
+		r := queueOfItems(t, 8)
+		a, stranger := r.slot("a", "1", process), *r
+		stranger.loop = r.must(`op loop_open {process {worker_id: "2" pattern: "claims/other-*"}}`).Loop
+		for n := range 24 {
+			if a.ends("fail", a.claimForADay()); n == 4 {
+				stranger.must("op loop_close {}")
+			}
+			r.now += 30_000
+		}
+	}
+}

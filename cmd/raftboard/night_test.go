@@ -107,15 +107,15 @@ func TestAShortNightWithTheCommandsOfItsPage(t *testing.T) {
 	}
 	finished := func(team string) {
 		t.Helper()
-		got := shell(strings.ReplaceAll(`raftboard results 'claims/run/TEAM/*' --wait 5m -o name 2>/dev/null | wc -l
-			raftboard claims 'claims/run/TEAM/*' --parked -o name | cut -d/ -f4 | sort -n`, "TEAM", team))
+		got := shell(strings.ReplaceAll(`raftboard results 'claims/team-TEAM/*' --wait 5m -o name 2>/dev/null | wc -l
+			raftboard claims 'claims/team-TEAM/*' --parked -o name | cut -d/ -f3 | sort -n`, "TEAM", team))
 		if got = strings.Join(strings.Fields(got), " "); got != "196 17 67 117 167" {
 			t.Fatalf("%s has this number of results, and these parked items: %s\n%s", team, got, shell(morning))
 		}
 	}
 	spent := func(team string) int {
 		t.Helper()
-		got := shell(`raftboard queue list 'claims/run/` + team + `/*' -o json | jq '.. | .spent? | numbers'`)
+		got := shell(`raftboard queue list 'claims/team-` + team + `/*' -o json | jq '.. | .spent? | numbers'`)
 		p.Lock()
 		defer p.Unlock()
 		if got != fmt.Sprintln(p.billed[team]) {

@@ -78,7 +78,8 @@ func noteEnding(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boa
 		e.Failed = to != parked || exhausted(x, l, cause)
 		e.RetryAfterMs = x.Command().GetFail().GetRetryAfterMs()
 	case boardpb.EndedBy_ENDED_BY_RELEASED:
-		e.KeepsOutput, e.RetryAfterMs = x.Command().GetRelease().GetKeepsOutput(), x.Command().GetRelease().GetRetryAfterMs()
+		o := x.Command().GetRelease()
+		e.KeepsOutput, e.PausesWorker, e.RetryAfterMs = o.GetKeepsOutput(), o.GetPauseWorkerMs() > 0, o.GetRetryAfterMs()
 	case boardpb.EndedBy_ENDED_BY_TIME_LIMIT, boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
 		e.Failed = !isUnconfirmed(l)
 	}

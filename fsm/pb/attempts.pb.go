@@ -501,6 +501,8 @@ type AttemptLog struct {
 	Rejected         bool                   `protobuf:"varint,19,opt,name=rejected,proto3" json:"rejected,omitempty"`
 	Unlisted         *UnlistedAttempt       `protobuf:"bytes,20,opt,name=unlisted,proto3" json:"unlisted,omitempty"`                                        // feature level 5
 	KeepsOutputTMs   int64                  `protobuf:"varint,25,opt,name=keeps_output_t_ms,json=keepsOutputTMs,proto3" json:"keeps_output_t_ms,omitempty"` // with Release.keeps_output: from when the item could be claimed again (feature level 5)
+	PausedWorker     bool                   `protobuf:"varint,26,opt,name=paused_worker,json=pausedWorker,proto3" json:"paused_worker,omitempty"`           // it ended with Release.pause_worker_ms
+	KeepsPlace       bool                   `protobuf:"varint,27,opt,name=keeps_place,json=keepsPlace,proto3" json:"keeps_place,omitempty"`                 // with Previous.blames_item: the item does not go to the end of the line
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -680,6 +682,20 @@ func (x *AttemptLog) GetKeepsOutputTMs() int64 {
 		return x.KeepsOutputTMs
 	}
 	return 0
+}
+
+func (x *AttemptLog) GetPausedWorker() bool {
+	if x != nil {
+		return x.PausedWorker
+	}
+	return false
+}
+
+func (x *AttemptLog) GetKeepsPlace() bool {
+	if x != nil {
+		return x.KeepsPlace
+	}
+	return false
 }
 
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
@@ -1187,7 +1203,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejectedB\v\n" +
 	"\t_progress\"G\n" +
 	"\x06Report\x12=\n" +
-	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xf8\x05\n" +
+	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xbe\x06\n" +
 	"\n" +
 	"AttemptLog\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -1215,7 +1231,10 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x11shares_generation\x18\x12 \x01(\x04R\x10sharesGeneration\x12\x1a\n" +
 	"\brejected\x18\x13 \x01(\bR\brejected\x12?\n" +
 	"\bunlisted\x18\x14 \x01(\v2#.raftboard.board.v1.UnlistedAttemptR\bunlisted\x12)\n" +
-	"\x11keeps_output_t_ms\x18\x19 \x01(\x03R\x0ekeepsOutputTMs\"x\n" +
+	"\x11keeps_output_t_ms\x18\x19 \x01(\x03R\x0ekeepsOutputTMs\x12#\n" +
+	"\rpaused_worker\x18\x1a \x01(\bR\fpausedWorker\x12\x1f\n" +
+	"\vkeeps_place\x18\x1b \x01(\bR\n" +
+	"keepsPlace\"x\n" +
 	"\x0fUnlistedAttempt\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
 	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +

@@ -164,11 +164,15 @@ func (x *Txn) placeInQueue(l *boardpb.Lease) {
 	case !isReady(l):
 		l.QueuePos = 0
 	case l.QueuePos > 0:
-	case l.PostedPos > 0 && l.Attempts == 0 && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED:
+	case l.PostedPos > 0 && (l.Attempts == 0 || x.keepsPlace(l)) && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED:
 		l.QueuePos = l.PostedPos
 	default:
 		l.QueuePos = x.takeQueuePos()
 	}
+}
+
+func (x *Txn) keepsPlace(l *boardpb.Lease) bool {
+	return len(l.Previous) > 0 && l.Previous[0].BlamesItem && x.AttemptLog(l.Key, l.Previous[0].Generation).GetKeepsPlace()
 }
 
 // NextQueuePos is above the position of every item that is posted.

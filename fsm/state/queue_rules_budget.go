@@ -110,9 +110,10 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	}
 	item, ending := x.ItemCounts(l.Key), old.Loop+"@"+strconv.FormatInt(x.T(), 10)
 	totals, completed := totalsOf(item, old.Generation), l.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
+	reported := slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation })
 	x.changeBudgets(l.Key, func(s *boardpb.Spending) {
 		cost := 0.0
-		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 {
+		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 && reported {
 			cost = totals[i].Value
 		} else if completed && s.LastEnding != ending { // the first item of a batch may report for all
 			s.Unreported++

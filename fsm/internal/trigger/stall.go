@@ -31,7 +31,7 @@ var stallAdvice = map[string]string{
 	"busy":       "its workers or its running limit are taken up by other items. See by which: raftboard who$board",
 	"full":       "its attempts fail, and the board or the cluster is full. See which: raftboard status; raftboard stats$board",
 	"parked":     "its items were parked. See why: raftboard failures $on",
-	"blocked":    "other items need some that are parked. See why: raftboard failures $on",
+	"blocked":    "other items need some that are parked or cancelled. See which: raftboard claims $on --all",
 }
 
 // NoticeStalls names the cause of each stall, and posts the notices of new ones. Fire must have run before.
@@ -62,12 +62,13 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	next, hold := nextItem(x, on)
 	// Attempts that ended early in a stall do not explain the rest of it.
 	tried := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2) || items.Delayed > 0 && items.Held+items.Ready == 0
+	othersRun := items.Held > 0 || items.Delayed > 0 && tried // so the rule of one team is not all that is wrong
 	switch {
 	case items.Due() == 0 && t.Stall.Parked:
 		return "parked", state.Hold{}
 	case items.Due() == 0:
 		return "blocked", state.Hold{}
-	case hold.Why == boardpb.FieldPaused, hold.Why == boardpb.FieldBudget, hold.Why == boardpb.FieldRateLimit && !tried:
+	case (hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget) && !othersRun, hold.Why == boardpb.FieldRateLimit && !tried:
 		return hold.Why, hold
 	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
 		return "no_worker", state.Hold{}
@@ -75,7 +76,7 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "postponed", state.Hold{}
 	case (failing > 0 || tried) && !x.HasRoom(0):
 		return "full", state.Hold{}
-	case failing > 0 || tried:
+	case failing > 0 || tried || t.Stall.Parked:
 		return "outage", state.Hold{}
 	case items.Held > 0:
 		return "running", state.Hold{}

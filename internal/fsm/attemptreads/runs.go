@@ -55,13 +55,13 @@ func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended 
 			began, ended = series.BeganWallMs, series.EndedWallMs
 		}
 	})
-	known, pending := began > 0 || hasAllItems, false
+	known, hasSeries, pending := began > 0 || hasAllItems, began > 0, false
 	b.ItemsUnder(run, nil, func(l *boardpb.Lease) bool {
 		if known && l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began) {
 			began = l.AcquiredWallMs
 		}
 		ended, pending = max(ended, l.EndedWallMs), pending || l.Pending()
-		return true
+		return !pending || !hasSeries
 	})
 	if pending {
 		return began, 0

@@ -91,7 +91,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	if len(c.probes) > 0 {
 		c.chooseProbe()
 	} else {
-		c.Key = claim.firstExcept(x, c.skips)
+		c.chooseFirst()
 	}
 	return c.Choice
 }
@@ -112,6 +112,32 @@ func (c *chooser) skips(key string) bool {
 	return why != ""
 }
 
+// chooseFirst looks behind a long line of waiting items too, because those may wait for the success of another.
+func (c *chooser) chooseFirst() {
+	avoids := func(key string) bool { return c.skips(key) || c.keepsPausing(c.x.Lease(key)) }
+	if c.Key = c.claim.firstExcept(c.x, avoids); c.Key != "" || c.claim.Spaces == nil {
+		return
+	}
+	c.x.SampleClaimable(c.claim.Pattern, c.claim.Spaces, c.claim.Claimant, c.claim.Op.After, func(key string) {
+		if c.Key == "" && !avoids(key) {
+			c.Key = key
+		}
+	})
+	if c.Key == "" {
+		c.Key = c.claim.firstExcept(c.x, c.skips)
+	}
+}
+
+// keepsPausing tells that other items go first, because the item itself may cause the pauses that its jobs ask for, as a
+// request above the provider's limit does. That lasts ten times as long as its pauses have gone on.
+func (c *chooser) keepsPausing(l *boardpb.Lease) bool {
+	n := 0
+	for n < len(l.Previous) && c.x.AttemptLog(l.Key, l.Previous[n].Generation).GetPausedWorker() {
+		n++
+	}
+	return n > 1 && c.x.T()-l.Previous[0].EndedTMs < 10*(l.Previous[0].EndedTMs-l.Previous[n-1].EndedTMs)
+}
+
 // chooseProbe takes the item that has most attempts left and is least like the failed ones, and among equals the last in line.
 func (c *chooser) chooseProbe() {
 	s := c.probes[len(c.probes)-1]
@@ -122,7 +148,9 @@ func (c *chooser) chooseProbe() {
 	var bestRank [3]int
 	consider := func(key string) {
 		l, rank := c.x.Lease(key), [3]int{1, 0, likeness(key, s.Keys)}
-		if isTried(l) {
+		if c.keepsPausing(l) {
+			rank[0] = 2
+		} else if isTried(l) {
 			rank[1] = int(used(l))
 		} else if arrived(l) {
 			rank[0] = 0
@@ -205,7 +233,11 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 		return Wait{Why: boardpb.FieldRidingOut, Ms: ms}
 	}
 	doubtful := slot.GetFailures() > 1 || slices.Contains(slot.GetKeys(), l.Key) // after an outage, each slot has failed once
-	if ms := l.Previous[0].EndedTMs + lastAttemptWaitMs - now; last && ms > 0 && doubtful && hasSlotBelow(c.Board, loop, 1) {
+	longestMs := int64(lastAttemptWaitMs)
+	if isHurried(loop, l) {
+		longestMs = retryWaitMs
+	}
+	if ms := l.Previous[0].EndedTMs + longestMs - now; last && ms > 0 && doubtful && hasSlotBelow(c.Board, loop, 1) {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots, Ms: ms}
 	}
 	return Wait{}

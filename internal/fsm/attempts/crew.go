@@ -122,8 +122,20 @@ func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int
 
 // spares tells whether a slot or a worker is failing while there is hope for an item: in the end of an outage, or in somebody else.
 func (c *Crew) spares(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {
-	return isFailing(s) && (c.rideOutLeftMs(worker, s) > 0 || s.History == nil && hasSlotBelow(c.Board, worker, backOffAfter) ||
-		c.find(key, func(m member) bool { return !m.unfit }) != nil)
+	switch {
+	case !isFailing(s):
+		return false
+	case c.rideOutLeftMs(worker, s) > 0:
+		return true
+	case isHurried(worker, c.Board.Lease(key)) && c.Board.T() >= max(s.BackOffTMs, s.OthersTMs)+retryWaitMs:
+		return false
+	}
+	return s.History == nil && hasSlotBelow(c.Board, worker, backOffAfter) || c.find(key, func(m member) bool { return !m.unfit }) != nil
+}
+
+// isHurried tells that an item waits only briefly for a better slot. The job that has posted it may be waiting for it in that slot.
+func isHurried(worker *boardpb.Loop, l *boardpb.Lease) bool {
+	return l.GetLineage().GetParentPoster() != "" || setsRideOut(worker) && worker.Process.Policy.GetRideOutMs() == 0
 }
 
 func (c *Crew) backsOff(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {

@@ -9,6 +9,7 @@ import (
 type Ending struct {
 	Cause        boardpb.EndedBy
 	Failed       bool // the worker or its machine may be to blame
+	PausesWorker bool
 	KeepsOutput  bool
 	RetryAfterMs int64
 }
@@ -26,7 +27,7 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 			granted = l
 		}
 		log := changedLog(x, granted, Listed(l)[0])
-		if log.Ended = true; e.Failed {
+		if log.Ended, log.PausedWorker = true, e.PausesWorker; e.Failed {
 			log.RetryTMs = x.T() + e.RetryAfterMs
 		} else if e.KeepsOutput {
 			log.KeepsOutputTMs = x.T() + e.RetryAfterMs

@@ -107,10 +107,11 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 			values[i] += n
 		}
 	}
+	others := len(item.Attempts)
 	values := valuesOf(item, o.Generation)
 	for _, c := range o.Counts {
 		i := slices.Index(item.Names, c.Name)
-		values[i] = x.Spend(o.Key, p, c, values[i], i >= len(old.GetNames()) && values[i] == 0)
+		values[i] = x.Spend(o.Key, p, c, values[i], (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0)
 	}
 	x.PutItemCounts(item)
 	return nil

@@ -109,7 +109,7 @@ func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 		slot = old
 	}
 	if slot.GetFailures() <= backOffAfter && slot.GetFirstGrantRev() > old.GetHistory().GetOutageRev() {
-		blame(x, slot.Keys, l.Key)
+		blame(x, slot.Keys, l.Key, loop.Process.Policy.GetRideOutMs() > 0)
 	}
 	// A job that began before the failures does not show that their cause is gone.
 	recovers := old.GetFailures() > 0 && (slotsOf(loop) == 0 || l.Rev > old.FirstGrantRev)
@@ -133,13 +133,18 @@ func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 }
 
 // blame marks the items that a slot failed just before it succeeded. The mark is in the lease, because logs are dropped in a long run.
-func blame(x *state.Txn, keys []string, completed string) {
+// With retrySoon they keep their place. At the end of the line they would gather, and nothing could tell an outage from their failures.
+func blame(x *state.Txn, keys []string, completed string, retrySoon bool) {
 	for _, key := range keys {
 		if l := x.Lease(key); key != completed && l.Pending() && used(l) > 0 && len(l.Previous) > 0 && !isBlamed(l) {
 			l = x.CloneLease(l)
 			l.Previous = slices.Clone(l.Previous)
 			l.Previous[0] = state.ClonePrevious(l.Previous[0])
 			l.Previous[0].BlamesItem = true
+			if log := proto.CloneOf(x.AttemptLog(key, l.Previous[0].Generation)); retrySoon && log != nil {
+				log.KeepsPlace, l.QueuePos = true, 0
+				x.PutAttemptLog(log)
+			}
 			x.PutLease(l)
 		}
 	}
@@ -167,7 +172,11 @@ func encourage(x *state.Txn, atMs int64, concerns func(*boardpb.FailureStreak) b
 // withdraw is for a worker that is about to stop claiming. If it is healthy, the failing ones wait for its return.
 func withdraw(x *state.Txn, loop *boardpb.Loop, healthyAtMs int64) {
 	if !failsEverywhere(x, loop) {
-		encourage(x, healthyAtMs, func(s *boardpb.FailureStreak) bool { return WorksOn(loop, patternOf(s.Pattern)) })
+		encourage(x, healthyAtMs, func(s *boardpb.FailureStreak) bool {
+			return slices.ContainsFunc(s.Keys, func(key string) bool {
+				return patternOf(loop.Process.Pattern).Match(key) && x.Lease(key).MayGoTo(loop.Principal)
+			})
+		})
 	}
 }
 

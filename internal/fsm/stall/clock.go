@@ -23,6 +23,8 @@ type Items struct {
 	Failed, Postponed int // those of the above whose last attempt ended in that way
 	Parked            int
 	Blocking          int // parked ones that other items need
+	Cancelled         int // that other items need, which may be cancelled too
+	Blocked           int
 }
 
 // Add counts an item, or with sign -1 takes it away.
@@ -39,6 +41,12 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		c.Parked, c.Blocking = c.Parked+sign, c.Blocking+sign*int(min(l.Dependents, 1))
 		return
+	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		c.Cancelled += sign * int(min(l.Dependents, 1))
+		return
+	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		c.Blocked += sign
+		return
 	default:
 		return
 	}
@@ -52,6 +60,8 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 // Due is how many items run, or could run without a person's help.
 func (c *Items) Due() int { return c.Ready + c.Held + c.Delayed }
 
+func (c *Items) unfinished() bool { return c.Due()+c.Blocking+min(c.Cancelled, c.Blocked) > 0 }
+
 // News is what one commit did to the items of a pattern.
 type News struct {
 	Completed, Ended, Parked bool
@@ -62,16 +72,16 @@ type News struct {
 func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boardpb.Stall {
 	s, now := t.Stall, (nowMs+GrainMs-1)/GrainMs*GrainMs
 	switch {
-	case items.Due()+items.Blocking == 0 && (s == nil || news.Completed || items.Parked == 0):
+	case !items.unfinished() && (s == nil || news.Completed || items.Parked == 0):
 		return nil
 	case news.Completed && (s.GetCheckTMs() != now+t.StalledForMs || s.Tolerated != toleratedFailures || s.Cause != ""):
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs, Tolerated: toleratedFailures}
-	case s == nil:
+	case s == nil, items.Due() > 0 && hadEnded(s) && now-s.EndedTMs >= t.StalledForMs: // a new run deserves its own notice
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs}
 	}
 	tolerated := s.Tolerated - min(s.Tolerated, news.FirstFailures)
 	parked := s.Parked || news.Parked && tolerated == 0
-	if items.Due()+items.Blocking == 0 && !parked {
+	if !items.unfinished() && !parked {
 		return nil
 	}
 	if news.Ended && s.EndedTMs != now || tolerated != s.Tolerated || parked != s.Parked {
@@ -80,3 +90,5 @@ func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boa
 	}
 	return s
 }
+
+func hadEnded(s *boardpb.Stall) bool { return s.Cause == "parked" || s.Cause == "blocked" }

@@ -33,7 +33,7 @@ func setRule(q *request, in *struct {
 	if in.Budget != nil {
 		var err error
 		if op.Budgets, err = budgettext.Parse(*in.Budget); err != nil {
-			return nil, badRequest("budget", err.Error(), "put commas between several budgets")
+			return nil, badRequest("budget", "put commas between several budgets", "%v", err)
 		}
 	}
 	if in.Rate != nil {

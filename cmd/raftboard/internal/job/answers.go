@@ -293,6 +293,8 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 			all[key] = *item.Answer
 		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
 			all[key] = Answer{Err: errors.New(item.flaw), Counts: item.counts}
+		case len(item.counts) > 0 && ended != nil:
+			all[key] = Answer{Err: ended, Counts: item.counts}
 		}
 	}
 	const unanswered = "the command printed no answer for the item"
