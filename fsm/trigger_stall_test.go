@@ -140,9 +140,10 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 		"a budget": {cause: "budget", items: 2, first: rule(`budgets {name: "usd" limit: 0}`)},
 		"steady with retention": {items: 50, minute: func(r stallRig) { r.attempt("complete", "") },
 			first: func(r stallRig) { r.must("board.set default claims/* leased keep:1") }},
-		"a daily rate":     {cause: "rate_limit", items: 2, first: rule("rate {count: 1 per_ms: 86400000}")},
-		"the rest parked":  {cause: "parked", items: 6, first: parkAfterOne(5)},
-		"a parked trickle": {cause: "parked", minute: func(r stallRig) { r.must("enqueue claims/job-%d 1", r.now); r.attempt("fail", "park: true") }},
+		"a daily rate":              {cause: "rate_limit", items: 2, first: rule("rate {count: 1 per_ms: 86400000}")},
+		"the rest parked":           {cause: "parked", items: 6, first: parkAfterOne(5)},
+		"a parked trickle":          {cause: "parked", minute: func(r stallRig) { r.must("enqueue claims/job-%d 1", r.now); r.attempt("fail", "park: true") }},
+		"a last attempt that waits": {cause: "outage", items: 1, first: func(r stallRig) { r.hire(); r.attempt("fail", "") }},
 		"a cancelled need": {cause: "blocked", items: 1, first: func(r stallRig) {
 			r.postMany(1, &boardpb.Item{Key: "claims/job-last%d", Needs: []string{"claims/job-0"}})
 			r.must(`op cancel_items {items {pattern: "claims/job-0"}}`)

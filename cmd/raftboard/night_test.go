@@ -150,7 +150,7 @@ func TestAShortNightWithTheCommandsOfItsPage(t *testing.T) {
 	}
 
 	cron = strings.NewReplacer("0 22 * * * ", "", `\%F`, "2030-01-01", "/usr/local/bin/", "").Replace(cron)
-	if got := shell(cron + "export RAFTBOARD_AS=other\n" + cron + "raftboard list 'claims/nightly/*' -o name | wc -l"); !strings.HasSuffix(got, "\n1\n") {
+	if got := shell(cron + "export RAFTBOARD_AS=other\n" + cron + "raftboard list 'claims/nightly/*' -o name | wc -l"); got != "1\n" {
 		t.Errorf("two machines have posted: %s", got)
 	}
 }

@@ -142,3 +142,7 @@ def test_the_command_line_delivers_the_counts_of_a_python_job_that_dies(binary, 
         post(board)
         node.run("work", "claims/*", f"--endpoints={node.grpc[0]}", "--until-empty", "--", sys.executable, "-c", script)
         assert board.sums("claims/*") == {"usd": 1e-7}
+
+
+def test_a_missing_header_is_a_short_delay():
+    assert PauseWorker(None).args == RetryAfter("").args == (5,)

@@ -80,6 +80,8 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "outage", state.Hold{}
 	case items.Held > 0:
 		return "running", state.Hold{}
+	case next != "" && crew.HasFailures(next): // its last attempt waits for the end of a ride-out
+		return "outage", state.Hold{}
 	}
 	return "busy", state.Hold{}
 }

@@ -71,6 +71,11 @@ func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
 // Serves tells whether any worker takes an item.
 func (c *Crew) Serves(key string) bool { return c.find(key, func(member) bool { return true }) != nil }
 
+// HasFailures tells whether a worker of an item has failed since its last success.
+func (c *Crew) HasFailures(key string) bool {
+	return c.find(key, func(m member) bool { return m.record.GetFailures() > 0 }) != nil
+}
+
 // Condition counts the workers that serve a pattern, those of them that rest, and those of the others that fail on all slots.
 func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 	for _, m := range c.list() {

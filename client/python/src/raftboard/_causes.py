@@ -46,12 +46,12 @@ def seconds_of(delay: float | str) -> float:
 class RetryAfter(Exception):
     """Raise this to try the item again after so many seconds, but within a day. The attempt does not count.
 
-    `seconds` may be the text of a header Retry-After, with seconds or a date.
+    `seconds` may be the text of a header Retry-After, with seconds or a date. A missing header means 5 s.
     The attempt keeps the `reason`, and the exception from which you raise this one.
     """
 
-    def __init__(self, seconds: float | str, reason: str = "") -> None:
-        seconds = seconds_of(seconds)
+    def __init__(self, seconds: float | str | None, reason: str = "") -> None:
+        seconds = 5.0 if seconds is None or seconds == "" else seconds_of(seconds)
         super().__init__(seconds)
         self._reason = reason
         if math.isnan(seconds):
