@@ -17,6 +17,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -26,7 +28,10 @@ func TestANightOfEightHours(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const redBudget = 1_000_000
 		sizes := map[string]int{"red": 1200, "blue": 1700}
-		b := newJobBoard(t, 3, 5, &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: "claims/**", Mode: boardpb.Mode_MODE_LEASED}}})
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3, Configure: func(_ int, c *transport.Config) {
+			c.Timing.Commit, c.Timing.Heartbeat, c.Timing.Election = time.Second, 3*time.Second, 3*time.Second // idle messages would take most of the test's time
+		}})
+		b := jobBoardOn(t, cluster, &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{{Pattern: "claims/**", Mode: boardpb.Mode_MODE_LEASED}}})
 		setBudget := func(team string, tokens float64) {
 			b.rule(&boardpb.QueueSet{Pattern: "claims/team-" + team + "/*", Budgets: []*boardpb.QueueBudget{{Name: "tokens", Limit: &tokens}}})
 		}
@@ -73,7 +78,7 @@ func TestANightOfEightHours(t *testing.T) {
 		defer stop()
 		for _, host := range []string{"good", "gpu", "poor"} {
 			opts := client.WorkOptions{Pattern: "claims/team-*/*", Concurrency: 4, MaxAttempts: 3, RideOut: 30 * time.Minute, TimeLimit: 10 * time.Minute,
-				Duration: 15 * time.Second, Loop: client.LoopOptions{Process: &boardpb.Process{Host: host}}}
+				Duration: time.Minute, Loop: client.LoopOptions{Process: &boardpb.Process{Host: host}}}
 			workers.Go(func() {
 				b.wantError(b.agent(host).Work(ctx, opts, func(_ context.Context, l *client.Lease) (client.Done, error) {
 					if host == "gpu" && l.Slot() == 2 {
@@ -103,6 +108,7 @@ func TestANightOfEightHours(t *testing.T) {
 		for _, at := range []time.Duration{time.Hour, 2*time.Hour + 17*time.Minute} { // the second falls between a notice and the end of its stall
 			time.Sleep(time.Until(began.Add(at)))
 			leader := b.cluster.Leader()
+			t.Logf("node %d is killed after %v", leader, at)
 			b.cluster.Kill(leader)
 			time.Sleep(time.Minute)
 			b.cluster.Restart(leader)
