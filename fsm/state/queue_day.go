@@ -63,9 +63,26 @@ func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
 
 // daySeries returns the series of a key, with a row for the present minute, for a commit to change.
 func (x *Txn) daySeries(key string) *boardpb.DaySeries {
-	t, minute := usageTable.on(x.b), dayhistory.MinuteOf(x.Wall())
 	first := strings.IndexByte(key, '/') + 1
-	name, rest := key[:first+strings.IndexByte(key[first:], '/')+1], "**"
+	name, last := key[:first+strings.IndexByte(key[first:], '/')+1], &x.s.lastSeries
+	if last.b != x.b || last.name != name || last.at != x.s.applied || last.wallMs != x.Wall() {
+		return x.findSeries(key, name, first)
+	}
+	return last.series
+}
+
+// openSeries spares the commits of one log entry the search for their series. It holds until the digest is taken.
+type openSeries struct {
+	b      *board
+	name   string
+	at     uint64
+	wallMs int64
+	series *boardpb.DaySeries
+}
+
+// findSeries makes the series if there is room. first is the length of the key's first segment with its slash.
+func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
+	t, minute, rest := usageTable.on(x.b), dayhistory.MinuteOf(x.Wall()), "**"
 	old, found := t.get(name)
 	if !found || name == "" {
 		shared, _ := t.get(sharedSeries)
@@ -94,6 +111,7 @@ func (x *Txn) daySeries(key string) *boardpb.DaySeries {
 	if newest := d.Newest[dayhistory.Minute]; minute > newest || minute < newest-clockSlackMinutes {
 		x.beginMinute(name, d, minute)
 	}
+	x.s.lastSeries = openSeries{x.b, old.Pattern, x.s.applied, x.Wall(), d}
 	return d
 }
 

@@ -34,6 +34,7 @@ func changeInPlace[T any](x *Txn, at uint64, of *plainTable[*T], key string, put
 func (s *State) hashPutOff() {
 	hashAll(s, &s.unhashedLoops, (*encoder).loop)
 	hashAll(s, &s.unhashedUsage, (*encoder).usage)
+	s.lastSeries = openSeries{}
 }
 
 func hashAll[T any](s *State, putOff *[]unhashed[T], hash func(*encoder, string, *T) Sum) {

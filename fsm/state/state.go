@@ -42,6 +42,7 @@ type State struct {
 	txn           Txn // reused: one command runs at a time
 	unhashedLoops []unhashed[boardpb.Loop]
 	unhashedUsage []unhashed[boardpb.Usage]
+	lastSeries    openSeries
 	loops         pool[boardpb.Loop, *boardpb.Loop]
 	usages        pool[pooledUsage, *pooledUsage]
 	results       pool[boardpb.Result, *boardpb.Result]

@@ -93,7 +93,7 @@ export function Plots() {
       ]),
       outages.map(
         (o) => html`<p class="card"><span class="badge bad">all failed</span> <b>${period(o.from, o.to)}</b>
-          <span>${plural(o.failed, "attempt")} failed in about ${duration(o.to - o.from).replace(/ \d+s$/, "")} without a success, which parked ${o.parked ? plural(o.parked, "item") : "nothing"}.</span></p>`,
+          <span>${plural(o.failed, "attempt")} failed in about ${duration(o.to - o.from).replace(/ \d+s$/, "")}, and none succeeded.${o.parked > 0 && ` That parked ${plural(o.parked, "item")}.`}</span></p>`,
       ),
     ];
   });

@@ -7,19 +7,17 @@ import { age, badge, card, empty, filters, html, itemsLink, pager, refLink, show
 
 const FOLDED_FROM = 5;
 
-/** Makes one row of a series of failures with one reason, and of the claims between them. @param {BoardEvent[]} events @param {number} least @returns {(BoardEvent & {series?: BoardEvent[]})[]} */
+/** Makes one row of many failures with one reason, and of their claims. @param {BoardEvent[]} events @param {number} least @returns {(BoardEvent & {series?: BoardEvent[]})[]} */
 function folded(events, least) {
-  const rows = [];
-  for (let i = 0; i < events.length; i++) {
-    const [first, series] = [events[i], /** @type {BoardEvent[]} */ ([])];
-    for (const e of first.error ? events.slice(i) : []) {
-      if (e.kind !== "claim" && e.kind !== "reclaim" && (!e.error || gist(e.error) !== gist(first.error))) break;
-      if (e.kind === "fail") series.push(e);
-    }
-    rows.push(series.length < least ? first : { ...series[0], generation: 0, series });
-    if (series.length >= least) i = events.indexOf(series[series.length - 1]);
-  }
-  return rows;
+  const attempt = (/** @type {BoardEvent} */ e) => `${e.key} ${e.generation}`;
+  const failures = events.filter((e) => e.kind === "fail" && e.error);
+  const groups = [...Map.groupBy(failures, (e) => gist(e.error)).values()].filter((series) => series.length >= least);
+  const seriesOf = new Map(groups.flatMap((series) => series.map((e) => [attempt(e), series])));
+  return events.flatMap((e) => {
+    const series = ["claim", "reclaim", "fail", "park"].includes(e.kind) && seriesOf.get(attempt(e));
+    if (!series) return [e];
+    return e === series[0] ? [{ ...e, generation: 0, series }] : [];
+  });
 }
 
 export function Events() {
