@@ -95,9 +95,12 @@ func newJobRig(t *testing.T, from *rig) *jobRig {
 
 // upload sends the default board and further records as the parts of a restore, and returns the command that ends it.
 func (r *rig) upload(more ...*boardpb.SnapshotRecord) *boardpb.Command {
+	return r.uploadOf(r.fsm.View().Board("default"), more...)
+}
+
+func (r *rig) uploadOf(saved *state.Board, more ...*boardpb.SnapshotRecord) *boardpb.Command {
 	var data bytes.Buffer
 	write := func(record *boardpb.SnapshotRecord) error { _, err := protodelim.MarshalTo(&data, record); return err }
-	saved := r.fsm.View().Board("default")
 	err := saved.Export(write)
 	for i := 0; i < len(more) && err == nil; i++ {
 		err = write(more[i])
@@ -106,7 +109,7 @@ func (r *rig) upload(more ...*boardpb.SnapshotRecord) *boardpb.Command {
 		r.t.Fatal(err)
 	}
 	digest := saved.Digest()
-	o := &boardpb.BoardRestore{Name: "default", Restore: "r", Rev: saved.Rev(), Digest: digest[:], Replaces: saved.Incarnation()}
+	o := &boardpb.BoardRestore{Name: "default", Restore: "r", Rev: saved.Rev(), Digest: digest[:], Replaces: r.fsm.View().Board("default").Incarnation()}
 	for part := range slices.Chunk(data.Bytes(), state.MaxPartBytes) {
 		o.Parts++
 		r.do(&boardpb.Command{Actor: everyRole(), Op: &boardpb.Command_RestorePart{RestorePart: &boardpb.RestorePart{Restore: "r", Part: o.Parts, Data: part}}})

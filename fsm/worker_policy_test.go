@@ -160,7 +160,7 @@ func TestFailuresWaitNeitherForAStrangerNorLongWithoutARideOut(t *testing.T) {
 	for _, process := range []string{"", "slot: 0 policy {slots: 2 ride_out_ms: 0}"} {
 		r := queueOfItems(t, 8)
 		a, stranger := r.slot("a", "1", process), *r
-		stranger.loop = r.must(`op loop_open {process {worker_id: "2" pattern: "claims/other-*"}}`).Loop
+		stranger.loop = r.must(`op loop_open {ttl_ms: 86400000 process {worker_id: "2" pattern: "claims/other-*"}}`).Loop
 		for n := range 24 {
 			if a.ends("fail", a.claimForADay()); n == 4 {
 				stranger.must("op loop_close {}")
@@ -168,4 +168,18 @@ func TestFailuresWaitNeitherForAStrangerNorLongWithoutARideOut(t *testing.T) {
 			r.now += 30_000
 		}
 	}
+}
+
+func TestALastAttemptRunsAfterARestoreIntoAYoungerCluster(t *testing.T) {
+	old, young := queueOfItems(t, 1), queueOfItems(t, 0)
+	old.now += 365 * 86_400_000
+	a := old.slot("a", "1", "")
+	for range 2 {
+		a.ends("fail", a.gets("claims/0"))
+	}
+	if got := young.finishJob(young.uploadOf(old.board())); got.Code != 0 {
+		t.Fatal(got)
+	}
+	young.loop = ""
+	young.slot("a", "2", "").gets("claims/0")
 }

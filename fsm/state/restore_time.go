@@ -38,6 +38,7 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_AttemptLog:
 		v.AttemptLog = proto.CloneOf(v.AttemptLog)
 		v.AttemptLog.RetryTMs = c.deadline(v.AttemptLog.RetryTMs, MaxDelayMs)
+		v.AttemptLog.KeepsOutputTMs = c.deadline(v.AttemptLog.KeepsOutputTMs, MaxDelayMs)
 	case *boardpb.SnapshotRecord_Trigger: // workers get the whole time to come back
 		if v.Trigger = proto.CloneOf(v.Trigger); v.Trigger.Stall != nil {
 			v.Trigger.Stall.CheckTMs, v.Trigger.Stall.EndedTMs = c.now+v.Trigger.StalledForMs, 0

@@ -185,6 +185,6 @@ func (s *soundness) logs() {
 			ends[piece.Stdout] = piece.Offset + uint64(len(piece.Data))
 		}
 		return s.must(ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces && within(v.RetryTMs) &&
-			CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == ""), "the log of %q is not valid", v.Key)
+			within(v.KeepsOutputTMs) && CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == ""), "the log of %q is not valid", v.Key)
 	})
 }

@@ -135,7 +135,7 @@ func (c *chooser) keepsPausing(l *boardpb.Lease) bool {
 	for n < len(l.Previous) && c.x.AttemptLog(l.Key, l.Previous[n].Generation).GetPausedWorker() {
 		n++
 	}
-	return n > 1 && c.x.T()-l.Previous[0].EndedTMs < 10*(l.Previous[0].EndedTMs-l.Previous[n-1].EndedTMs)
+	return n > 1 && !c.isFromAnotherClock(l) && c.x.T()-l.Previous[0].EndedTMs < 10*(l.Previous[0].EndedTMs-l.Previous[n-1].EndedTMs)
 }
 
 // chooseProbe takes the item that has most attempts left and is least like the failed ones, and among equals the last in line.
@@ -226,7 +226,7 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if last && c.spares(loop, slot, l.Key) {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots}
 	}
-	if isBlamed(l) {
+	if isBlamed(l) || c.isFromAnotherClock(l) {
 		return Wait{}
 	}
 	if ms := c.outageWaitMs(loop, l, last); ms > 0 {
@@ -241,6 +241,11 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots, Ms: ms}
 	}
 	return Wait{}
+}
+
+// isFromAnotherClock tells that an item was restored from a cluster whose board time was ahead, so no wait can count from its attempts.
+func (c *Crew) isFromAnotherClock(l *boardpb.Lease) bool {
+	return slices.ContainsFunc(l.Previous, func(p *boardpb.Previous) bool { return p.EndedTMs > c.Board.T() })
 }
 
 // leavesToWorker looks for a worker that is less likely to fail an item again.
