@@ -172,7 +172,7 @@ func TestFailuresWaitNeitherForAStrangerNorLongWithoutARideOut(t *testing.T) {
 
 func TestALastAttemptRunsAfterARestoreIntoAYoungerCluster(t *testing.T) {
 	old, young := queueOfItems(t, 1), queueOfItems(t, 0)
-	old.now += 365 * 86_400_000
+	old.now, old.loop = old.now+365*86_400_000, ""
 	a := old.slot("a", "1", "")
 	for range 2 {
 		a.ends("fail", a.gets("claims/0"))

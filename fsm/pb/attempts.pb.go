@@ -1074,6 +1074,7 @@ type WorkerHistory struct {
 	OutageRev       uint64                 `protobuf:"varint,5,opt,name=outage_rev,json=outageRev,proto3" json:"outage_rev,omitempty"`                       // its failures up to this rev prove nothing about their items
 	RestEndTMs      int64                  `protobuf:"varint,6,opt,name=rest_end_t_ms,json=restEndTMs,proto3" json:"rest_end_t_ms,omitempty"`                // see Release.pause_worker_ms
 	Draining        bool                   `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
+	HasFailed       bool                   `protobuf:"varint,8,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"` // without it, no slot has a streak, which spares each claim a lookup
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1153,6 +1154,13 @@ func (x *WorkerHistory) GetRestEndTMs() int64 {
 func (x *WorkerHistory) GetDraining() bool {
 	if x != nil {
 		return x.Draining
+	}
+	return false
+}
+
+func (x *WorkerHistory) GetHasFailed() bool {
+	if x != nil {
+		return x.HasFailed
 	}
 	return false
 }
@@ -1272,7 +1280,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x06ran_ms\x18\x11 \x01(\x03R\x05ranMs\x12\x1f\n" +
 	"\vfails_alone\x18\x12 \x01(\bR\n" +
 	"failsAlone\x12;\n" +
-	"\ahistory\x18\x13 \x01(\v2!.raftboard.board.v1.WorkerHistoryR\ahistory\"\x89\x02\n" +
+	"\ahistory\x18\x13 \x01(\v2!.raftboard.board.v1.WorkerHistoryR\ahistory\"\xa8\x02\n" +
 	"\rWorkerHistory\x12+\n" +
 	"\x12first_success_t_ms\x18\x01 \x01(\x03R\x0ffirstSuccessTMs\x12)\n" +
 	"\x11last_success_t_ms\x18\x02 \x01(\x03R\x0elastSuccessTMs\x12%\n" +
@@ -1282,7 +1290,9 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"outage_rev\x18\x05 \x01(\x04R\toutageRev\x12!\n" +
 	"\rrest_end_t_ms\x18\x06 \x01(\x03R\n" +
 	"restEndTMs\x12\x1a\n" +
-	"\bdraining\x18\a \x01(\bR\bdrainingB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\bdraining\x18\a \x01(\bR\bdraining\x12\x1d\n" +
+	"\n" +
+	"has_failed\x18\b \x01(\bR\thasFailedB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attempts_proto_rawDescOnce sync.Once

@@ -57,6 +57,8 @@ type State struct {
 	served        []Served          // waits that ended, to be told to whoever holds their calls
 	stirred       map[LockWait]bool // empty between two commands
 	sum           Sum               // of all records and heads; the cluster record is added when the digest is taken
+
+	lastWorker workerName
 }
 
 type digestAt struct {

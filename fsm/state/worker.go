@@ -47,6 +47,16 @@ func WorkerOf(l *boardpb.Loop) string {
 	return nameInIndex(l) + "/" + l.Process.WorkerId
 }
 
+// workerName remembers the last answer of WorkerOf, because a worker's claims and completions come together.
+type workerName struct{ principal, id, name string }
+
+func (w *workerName) of(l *boardpb.Loop) string {
+	if principal, id := l.GetPrincipal(), l.GetProcess().GetWorkerId(); id != w.id || principal != w.principal {
+		*w = workerName{principal, id, WorkerOf(l)}
+	}
+	return w.name
+}
+
 func isActive(l *boardpb.Loop) bool { return l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE }
 
 // followWorker is for a loop whose state or process changes.
@@ -94,7 +104,7 @@ func (b *Board) Workers(each func(*boardpb.Loop)) {
 // FailureStreak returns that of a loop's worker, or nil. Change only a copy of it.
 func (x *Txn) FailureStreak(l *boardpb.Loop) (v *boardpb.FailureStreak) {
 	if !isEmpty(x, streakTable) {
-		v, _ = lookup(x, streakTable, WorkerOf(l))
+		v, _ = lookup(x, streakTable, x.s.lastWorker.of(l))
 	}
 	return v
 }

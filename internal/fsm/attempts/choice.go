@@ -73,7 +73,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	if !x.AtLevel(state.Level5) {
 		return chooseAtLevel4(x, loop, claim)
 	}
-	worker, slot := x.FailureStreak(loop), slotStreak(x, loop)
+	worker, slot := streaksOf(x, loop)
 	if ms := restsMs(x, worker); ms > 0 {
 		return Choice{Why: boardpb.FieldLeftToOthers, PauseMs: ms}
 	}
@@ -219,7 +219,7 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !isTried(l) || !c.Board.AtLevel(state.Level5) {
 		return w
 	}
-	worker, slot := c.Board.FailureStreak(loop), slotStreak(c.Board, loop)
+	worker, slot := streaksOf(c.Board, loop)
 	if last && c.spares(loop, worker, l.Key) {
 		return Wait{Why: boardpb.FieldRidingOut, Ms: c.rideOutLeftMs(loop, worker)}
 	}

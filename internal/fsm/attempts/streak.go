@@ -33,12 +33,12 @@ func slotName(worker *boardpb.Loop, slot uint32) string {
 	return state.WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
 }
 
-// slotStreak returns that of a loop's slot, or nil.
-func slotStreak(b Board, loop *boardpb.Loop) *boardpb.FailureStreak {
-	if slotsOf(loop) == 0 {
-		return nil
+// streaksOf returns the records of a loop's worker and slot, which may be nil.
+func streaksOf(b Board, loop *boardpb.Loop) (worker, slot *boardpb.FailureStreak) {
+	if worker = b.FailureStreak(loop); worker.GetHistory().GetHasFailed() && slotsOf(loop) > 0 {
+		slot = b.StreakNamed(slotName(loop, loop.Process.GetSlot()))
 	}
-	return b.StreakNamed(slotName(loop, loop.Process.GetSlot()))
+	return worker, slot
 }
 
 // isLivingWorker is false once the worker has left, because nothing would remove a new record of it.
@@ -61,7 +61,9 @@ func forget(x *state.Txn, s *boardpb.FailureStreak) {
 }
 
 func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
-	worker, slot := changedWorker(x, loop), proto.CloneOf(slotStreak(x, loop))
+	_, slot := streaksOf(x, loop)
+	worker, slot := changedWorker(x, loop), proto.CloneOf(slot)
+	worker.History.HasFailed = true
 	if isBlamed(l) && !isFailing(worker) && !isFailing(slot) {
 		return
 	}
@@ -104,8 +106,8 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 }
 
 func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
-	old, slot := x.FailureStreak(loop), slotStreak(x, loop)
-	if forget(x, slot); slotsOf(loop) == 0 {
+	old, slot := streaksOf(x, loop)
+	if forget(x, slot); old.GetFailures() > 0 && slotsOf(loop) == 0 {
 		slot = old
 	}
 	if slot.GetFailures() <= backOffAfter && slot.GetFirstGrantRev() > old.GetHistory().GetOutageRev() {
