@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attemptreads"
 )
 
 func TestAFailingWorkerProbesFromTheBackWithDoublingPauses(t *testing.T) {
@@ -182,4 +183,19 @@ func TestALastAttemptRunsAfterARestoreIntoAYoungerCluster(t *testing.T) {
 	}
 	young.loop = ""
 	young.slot("a", "2", "").gets("claims/0")
+}
+
+func TestTheDefaultRideOutFollowsTheTimeOfSuccess(t *testing.T) {
+	for process, seconds := range map[string]int64{"policy {}": 1800, "policy {until_empty: true}": 360, "": 360} {
+		a := queueOfItems(t, 6).slot("a", "1", process)
+		job := a.claimForADay()
+		a.now += 3_600_000
+		a.ends("complete", job)
+		for range 5 {
+			a.ends("fail", a.claimForADay())
+		}
+		if got := attemptreads.ProcessesOf(a.board(), "")["w1"][0]; got.RidesOutMs != seconds*1000 {
+			t.Errorf("%q: %+v", process, got)
+		}
+	}
 }

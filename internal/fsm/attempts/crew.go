@@ -96,7 +96,7 @@ func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 func (c *Crew) rideOutMs(worker *boardpb.Loop, manyFailed bool) int64 {
 	policy, h := worker.Process.Policy, c.Board.FailureStreak(worker).GetHistory()
 	earned := h.GetLastSuccessTMs() - h.GetFirstSuccessTMs() - h.GetWaitedMs()
-	if policy.GetUntilEmpty() {
+	if policy == nil || policy.UntilEmpty { // a script may be waiting for the end of an older worker too
 		earned = earned/10 - h.GetWaitedMs()
 	}
 	switch {
