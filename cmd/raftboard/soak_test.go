@@ -41,6 +41,7 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	_ = l.Close()
 	calls := lines()
 	calls["needs"] = "needs claims/a"
+	calls["failures"] = "failures"
 	base := t.TempDir()
 	dirs := []string{filepath.Join(base, "a"), filepath.Join(base, "b", "deep"), filepath.Join(base, "c")}
 	for _, dir := range dirs {
