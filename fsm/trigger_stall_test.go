@@ -151,6 +151,8 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 		"a cancelled pipeline": {items: 1, first: func(r stallRig) {
 			r.postMany(1, &boardpb.Item{Key: "claims/job-last%d", Needs: []string{"claims/job-0"}})
 			r.must(`op cancel_items {items {pattern: "claims/job-*"}}`)
+			r.postMany(1, &boardpb.Item{Key: "claims/job-tomorrow%d", DelayMs: 86_400_000})
+			r.postMany(1, &boardpb.Item{Key: "claims/job-then%d", Needs: []string{"claims/job-tomorrow0"}})
 		}},
 		"failing beside a budget": {cause: "outage", items: 2, first: func(r stallRig) {
 			r.hire()

@@ -199,3 +199,16 @@ func TestTheDefaultRideOutFollowsTheTimeOfSuccess(t *testing.T) {
 		}
 	}
 }
+
+func TestBadChildrenDoNotWaitForTheSlotOfTheirParent(t *testing.T) {
+	r := queueOfItems(t, 1)
+	parent, other := r.slot("a", "1", "slot: 0 policy {slots: 2}"), r.slot("a", "1", "slot: 1 policy {slots: 2}")
+	job := parent.gets("claims/0")
+	for n := range 8 {
+		parent.must(`op enqueue {items {key: "claims/child-%d" value: "1"} fence {key: "claims/0" generation: %d}}`, n, job.Generation)
+	}
+	for range 3 * 8 {
+		other.ends("fail", other.claimForADay())
+		r.now += 30_000
+	}
+}

@@ -33,16 +33,15 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 }
 
 // noteParent lets the poster of a parent cancel the item that a write has just posted, and the children of that.
+// The mark also tells the policy for failures that a job may be waiting for the item.
 func noteParent(x *state.Txn, w write) {
 	parent := parentOf(x, w)
 	if parent == nil || x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // an edit makes no child
 		return
 	}
-	if poster := cmp.Or(parent.Lineage.GetParentPoster(), Poster(x, parent)); poster != Caller(x) {
-		child := x.CloneLease(x.Lease(w.key))
-		lineage.Change(child, func(v *boardpb.Lineage) { v.ParentPoster = strings.Clone(poster) })
-		x.PutLease(child)
-	}
+	poster, child := cmp.Or(parent.Lineage.GetParentPoster(), Poster(x, parent)), x.CloneLease(x.Lease(w.key))
+	lineage.Change(child, func(v *boardpb.Lineage) { v.ParentPoster = strings.Clone(poster) })
+	x.PutLease(child)
 }
 
 // parentOf is the first item that a write names and its caller holds, or nil. Every post asks, so it builds no list.

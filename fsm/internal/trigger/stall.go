@@ -30,7 +30,7 @@ var stallAdvice = map[string]string{
 	"running":    "its jobs are still running, and may hang. See them: raftboard claims $on",
 	"busy":       "its workers or its running limit are taken up by other items. See by which: raftboard who$board",
 	"full":       "its attempts fail, and the board or the cluster is full. See which: raftboard status; raftboard stats$board",
-	"parked":     "its items were parked. See why: raftboard failures $on",
+	"parked":     "items were parked, and none has been completed since. See why: raftboard failures $on",
 	"blocked":    "other items need some that are parked or cancelled. See which: raftboard claims $on --all",
 }
 
@@ -76,8 +76,10 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "postponed", state.Hold{}
 	case (failing > 0 || tried) && !x.HasRoom(0):
 		return "full", state.Hold{}
-	case failing > 0 || tried || t.Stall.Parked:
+	case failing > 0 || tried:
 		return "outage", state.Hold{}
+	case t.Stall.Parked: // the clock has run since then, so the present jobs may be young
+		return "parked", state.Hold{}
 	case items.Held > 0:
 		return "running", state.Hold{}
 	case next != "" && crew.HasFailures(next): // its last attempt waits for the end of a ride-out

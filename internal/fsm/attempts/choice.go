@@ -245,7 +245,7 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 
 // isFromAnotherClock tells that an item was restored from a cluster whose board time was ahead, so no wait can count from its attempts.
 func (c *Crew) isFromAnotherClock(l *boardpb.Lease) bool {
-	return slices.ContainsFunc(l.Previous, func(p *boardpb.Previous) bool { return p.EndedTMs > c.Board.T() })
+	return l.Previous[0].EndedTMs > c.Board.T()
 }
 
 // leavesToWorker looks for a worker that is less likely to fail an item again.

@@ -176,10 +176,10 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 	return first.EndedTMs + ms - c.Board.T()
 }
 
-// firstFailure returns the oldest attempt whose job failed after a time, or nil.
+// firstFailure returns the oldest attempt whose job failed after a time, or nil. It ignores the times of a restored clock that was ahead.
 func firstFailure(l *boardpb.Lease, afterTMs int64) (first *boardpb.Previous) {
 	for _, p := range sinceRetry(l) {
-		if p.EndedTMs > afterTMs && (p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT) {
+		if p.EndedTMs > afterTMs && p.EndedTMs <= l.Previous[0].EndedTMs && (p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT) {
 			first = p
 		}
 	}

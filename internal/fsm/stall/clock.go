@@ -24,7 +24,7 @@ type Items struct {
 	Parked            int
 	Blocking          int // parked ones that other items need
 	Cancelled         int // that other items need, which may be cancelled too
-	Blocked           int
+	Blocked, Later    int // by their needs; posted with a delay
 }
 
 // Add counts an item, or with sign -1 takes it away.
@@ -44,7 +44,10 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		c.Cancelled += sign * int(min(l.Dependents, 1))
 		return
-	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		c.Later += sign
+		return
+	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED && l.Unmet > 0:
 		c.Blocked += sign
 		return
 	default:
@@ -60,7 +63,9 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 // Due is how many items run, or could run without a person's help.
 func (c *Items) Due() int { return c.Ready + c.Held + c.Delayed }
 
-func (c *Items) unfinished() bool { return c.Due()+c.Blocking+min(c.Cancelled, c.Blocked) > 0 }
+func (c *Items) unfinished() bool {
+	return c.Due()+c.Blocking > 0 || c.Cancelled > 0 && c.Blocked > 0 && c.Later == 0
+}
 
 // News is what one commit did to the items of a pattern.
 type News struct {

@@ -285,7 +285,7 @@ func (a *Answer) equals(b *Answer) bool {
 
 // collect returns the answers. If some items have none, the error says why. ended is how the command ended.
 func (a *answers) collect(ended error) (map[string]Answer, error) {
-	all := make(map[string]Answer, len(a.items))
+	all, cutShort := make(map[string]Answer, len(a.items)), false
 	for key, item := range a.items {
 		switch {
 		case item.Answer != nil:
@@ -294,13 +294,13 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
 			all[key] = Answer{Err: errors.New(item.flaw), Counts: item.counts}
 		case len(item.counts) > 0 && ended != nil:
-			all[key] = Answer{Err: ended, Counts: item.counts}
+			all[key], cutShort = Answer{Err: ended, Counts: item.counts}, true
 		}
 	}
 	const unanswered = "the command printed no answer for the item"
 	switch {
 	case len(all) == len(a.items):
-		if exit, exited := errors.AsType[*ExitError](ended); exited {
+		if exit, exited := errors.AsType[*ExitError](ended); exited && !cutShort {
 			_, _ = fmt.Fprintf(a.warnings, "warning: the command ended with %d after it had answered every item; the answers count\n", exit.Status)
 		}
 		return all, nil
