@@ -56,7 +56,7 @@ func TestT17AWorkerThatIsToldToStopFinishesTheItemAtHandAndClaimsNoMore(t *testi
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if want := "claim complete close"; want != join(order) {
+		if want := "claim close complete close"; want != join(order) { // the first close is of the loop that announces the drain
 			t.Errorf("the server saw %q, want %q", join(order), want)
 		}
 		if last := renewedLast.Sub(start); last < 11*time.Second {

@@ -145,7 +145,8 @@ export function steeringTests() {
     await refused(page, "is not a budget");
     await page.fill("[name=budget]", "usd=9");
     await page.getByLabel("Fair").check();
-    await confirm(page, "Nothing is stalled");
+    await confirm(page, "Needs you"); // It may also list warnings of the cluster, which the other tests share.
+    await page.locator(".needs").getByText("usd=").first().waitFor({ state: "detached" });
     const [{ fair, budgets }] = (await board.call("queues")).rules;
     assert.deepEqual([fair, budgets.length, budgets[0].limit, budgets[0].spent], [true, 1, 9, 2.5]);
   });
