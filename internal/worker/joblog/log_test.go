@@ -20,6 +20,13 @@ func unlinked() *Reporter {
 	return NewReporter(Link{Start: func(func(context.Context)) {}, Secrets: func() secrets.List { return list }})
 }
 
+// maskSoFar takes the lock, as a report does, because the timer of a progress bar may write meanwhile.
+func maskSoFar(l *Log) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mask(l.r.link.Secrets(), true)
+}
+
 func textOf(pieces []*boardpb.Output) (text string) {
 	for _, piece := range pieces {
 		text += string(piece.Data)
@@ -36,7 +43,7 @@ func TestMaskingDoesNotDependOnHowTheOutputIsSplit(t *testing.T) {
 			stdout, word := random.IntN(2) == 0, words[random.IntN(len(words))]
 			printed[stdout] += word
 			if l.Print(stdout, []byte(word)); random.IntN(2+round*round) == 0 {
-				l.mask(list, true)
+				maskSoFar(l)
 			}
 		}
 		report, _ := l.Ride(false)
@@ -63,7 +70,7 @@ func TestTheCauseHasTheLastLineToItself(t *testing.T) {
 		for _, stdout := range []bool{false, true} {
 			l := unlinked().Open(nil, "k", 1)
 			l.Print(stdout, []byte(text))
-			l.mask(l.r.link.Secrets(), true)
+			maskSoFar(l)
 			l.Explain("cancelled")
 			if report, _ := l.Ride(false); textOf(report.Output) != strings.TrimSpace(text)+"\nraftboard: k: cancelled\n" {
 				t.Errorf("after %q the log is %q", text, textOf(report.Output))
@@ -135,7 +142,7 @@ func TestAColoredSecretIsMaskedWhereverItIsSplit(t *testing.T) {
 		l := unlinked().Open(nil, "k", 1)
 		for part := range slices.Chunk([]byte(text), 1+len(text)/100) {
 			l.Print(false, part)
-			l.mask(l.r.link.Secrets(), true)
+			maskSoFar(l)
 		}
 		if report, _ := l.Ride(false); textOf(report.Output) != want {
 			t.Errorf("%.80q became %.80q", text, textOf(report.Output))
