@@ -79,6 +79,8 @@ func TestAnItemWaitsForTheHostThatKeepsItsOutput(t *testing.T) {
 		r.now += 1000
 		b.gets(boardpb.FieldLeftToOthers)
 	}
+	a.must(`op release {key: "claims/0" generation: %d pause_worker_ms: 5000 keeps_output: true}`, a.gets("claims/0").Generation)
+	b.gets(boardpb.FieldLeftToOthers)
 	a.must("op loop_close {}")
 	b.gets("claims/0")
 }

@@ -212,7 +212,10 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 		if log.Process.GetHost() == loop.Process.Host {
 			return Wait{}
 		}
-		if keeper := c.find(l.Key, func(m member) bool { return !m.unfit && m.loop.Process.Host == log.Process.GetHost() }); keeper != nil {
+		hasOutput := func(m member) bool { // even if it rests, since anybody else would pay for the job again
+			return m.loop.Process.Host == log.Process.GetHost() && !failsEverywhere(c.Board, m.loop)
+		}
+		if keeper := c.find(l.Key, hasOutput); keeper != nil {
 			return Wait{Why: boardpb.FieldLeftToOthers, For: keeper, KeepsOutput: true, Ms: log.KeepsOutputTMs + lastAttemptWaitMs - now}
 		}
 	}
