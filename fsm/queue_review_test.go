@@ -58,7 +58,8 @@ func TestAReviewFollowsItsItemThroughAnyHistory(t *testing.T) {
 			underReview = gen
 		case c.GetComplete() != nil && underReview == gen:
 			offer, offers = n, offers+1
-		case c.GetComplete() != nil, step == boardpb.ReviewStep_REVIEW_STEP_END:
+		case c.GetComplete() != nil, step == boardpb.ReviewStep_REVIEW_STEP_END,
+			c.GetCancelItems() != nil && got.Tally.GetChanged() > 0 && before.State != boardpb.LeaseState_LEASE_STATE_HELD:
 			underReview, offer = 0, ""
 		case c.GetReview() != nil:
 			notes[gen] = n
@@ -190,5 +191,40 @@ func TestARestoreRefusesReviewsAndPointersThatNoBoardCouldHave(t *testing.T) {
 		if !strings.Contains(got.Message, "is not valid") {
 			t.Errorf("case %d: %v", i, got)
 		}
+	}
+}
+
+func TestFinishedWorkOutlastsItsWorkerWithoutUsingAnAttempt(t *testing.T) {
+	const lease = `key: "claims/0" generation: 1`
+	for ops, wantParked := range map[string]bool{
+		``:                             false, // the lease runs out
+		`loop_close {abandoned: true}`: false,
+		`review {` + lease + ` note: "1"}; complete {` + lease + ` result: "1"}`: false,
+		`fail {` + lease + `}`:                           true,
+		`review {` + lease + ` step: REVIEW_STEP_BEGIN}`: true,
+		`release {` + lease + ` refund: true}; claim {key: "claims/0" max_attempts: 1 duration_ms: 1000}`: true,
+	} {
+		r := queueOfItems(t, 1)
+		r.must(`op claim {key: "claims/0" max_attempts: 1 duration_ms: 1000}`)
+		r.must(`op review {%s step: REVIEW_STEP_RESUME refund_if_lost: true}`, lease)
+		for op := range strings.FieldsFuncSeq(ops, func(c rune) bool { return c == ';' }) {
+			r.must("op %s", op)
+		}
+		r.now += 5000
+		r.loop = r.open("w1", "next")
+		if got := r.apply(r.command("claim claims/0")); (got.Outcome != boardpb.Outcome_OUTCOME_OK) != wantParked || !wantParked && r.board().Lease("claims/0").Attempts != 1 {
+			t.Errorf("after %q, a claim gets %v", ops, got)
+		}
+	}
+}
+
+func TestRepeatedPostponementsKeepOneWithAnotherReason(t *testing.T) {
+	r := queueOfItems(t, 1)
+	for reason, i := "a conflict", 0; i < 2*state.MaxPrevious; reason, i = "its turn", i+1 {
+		r.must(`op release {key: "claims/0" generation: %d retry_after_ms: 1 reason: %q}`, r.must("claim claims/0").Generation, reason)
+		r.now += 10
+	}
+	if listed := r.board().Lease("claims/0").Previous; listed[len(listed)-1].Generation != 1 {
+		t.Errorf("the item lists %v", listed)
 	}
 }

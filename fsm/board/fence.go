@@ -127,6 +127,9 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	if cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED && isUnconfirmed(l) && x.AtLevel(state.Level3) {
 		l = refunded(x, l) // nobody has tried the item
 	}
+	if lostBetweenJobs(x, l, cause) {
+		l = refunded(x, l)
+	}
 	noteEnding(x, l, to, cause)
 	next := x.CloneLease(l)
 	next.State, next.EndedBy, next.Reason = to, cause, reason

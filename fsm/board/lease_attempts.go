@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -88,13 +89,9 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 	if l.Attempts > 0 {
 		l = refunded(x, l)
 	}
-	// A run of these must not push the failures and the partial work of real attempts out of the list.
-	for i := len(l.Previous) - 1; i >= 0 && len(l.Previous) == state.MaxPrevious; i-- {
-		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs)+len(p.OutdatedRefs) == 0 {
-			l = x.CloneLease(l)
-			l.Previous = slices.Concat(l.Previous[:i], l.Previous[i+1:])
-		}
-	}
+	// A run of these must not push the failures and the partial work of real attempts out of the list. One with the same
+	// reason goes first, because an earlier postponement for another reason may have the log of the job.
+	l = withoutPostponement(x, withoutPostponement(x, l, o.Reason), "")
 	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, Because(reason, o.Reason)))
 	if next.State == free {
 		if next.Reason = ""; ms > 0 {
@@ -104,6 +101,17 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 	}
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: o.RetryAfterMs}
+}
+
+// withoutPostponement makes room in a full list of attempts. It drops the oldest release whose reason has this ending.
+func withoutPostponement(x *state.Txn, l *boardpb.Lease, reason string) *boardpb.Lease {
+	for i := len(l.Previous) - 1; i >= 0 && len(l.Previous) == state.MaxPrevious; i-- {
+		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs)+len(p.OutdatedRefs) == 0 && strings.HasSuffix(p.Reason, reason) {
+			l = x.CloneLease(l)
+			l.Previous = slices.Concat(l.Previous[:i], l.Previous[i+1:])
+		}
+	}
+	return l
 }
 
 // attemptSinceReopening is the number of a lease's attempt, or 0 if it is the same as its count of grants.

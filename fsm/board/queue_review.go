@@ -16,7 +16,7 @@ import (
 // constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.
 var (
 	reviewOp = keyOp(operation[*boardpb.Review]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
-		checkWith: checkReview, apply: review, usesLevel5: func(o *boardpb.Review) bool { return len(o.GetFailedFiles())+len(o.GetCarriedFiles()) > 0 }})
+		checkWith: checkReview, apply: review, usesLevel5: reviewUsesLevel5})
 	movePointerOp = newOp(operation[*boardpb.MovePointer]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
 		check: checkMovePointer, apply: movePointer})
 )
@@ -26,6 +26,10 @@ const (
 	fieldAttempt = "attempt"
 	fieldPointer = "pointer"
 )
+
+func reviewUsesLevel5(o *boardpb.Review) bool {
+	return len(o.GetFailedFiles())+len(o.GetCarriedFiles()) > 0 || o.GetRefundIfLost()
+}
 
 func checkReview(c *boardpb.Command, o *boardpb.Review) *boardpb.Result {
 	switch onlyNotes := o.Step == boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED; {
@@ -37,6 +41,8 @@ func checkReview(c *boardpb.Command, o *boardpb.Review) *boardpb.Result {
 		return bad("loop", "a step of a review needs the loop that holds the item")
 	case len(o.CarriedFiles) > 0 && o.Step != boardpb.ReviewStep_REVIEW_STEP_BEGIN:
 		return bad("carried_files", "give them with the step begin")
+	case o.RefundIfLost && o.Step != boardpb.ReviewStep_REVIEW_STEP_RESUME:
+		return bad("refund_if_lost", "give it with the step resume")
 	}
 	return firstBad(checkSmallValue("note", o.Note, limits.MaxReviewNoteBytes), checkAttachments(o.FailedFiles), checkAttachments(o.CarriedFiles))
 }
@@ -67,7 +73,8 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	}
 	old := x.ItemReview(o.Key)
 	v := &boardpb.ItemReview{Key: o.Key, Generation: old.GetGeneration(), Offer: old.GetOffer(), Notes: old.GetNotes(),
-		Failed: old.GetFailed(), CarriedFiles: old.GetCarriedFiles()}
+		Failed: old.GetFailed(), CarriedFiles: old.GetCarriedFiles(), CancelledAfter: old.GetCancelledAfter(),
+		RefundIfLost: o.RefundIfLost || old.GetRefundIfLost() && o.Step == boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED}
 	carried := write{key: o.Key, files: o.CarriedFiles, hadFiles: old.GetCarriedFiles()}
 	if r := cmp.Or(admitFiles(x, &write{key: o.Key, files: o.FailedFiles}), admitFiles(x, &carried)); r != nil {
 		return r
@@ -96,6 +103,15 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	return cmp.Or(checkGrowth(x, o.Key, fits), &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation})
 }
 
+// lostBetweenJobs tells that a lease ends by no fault of its item, as when finished work only waited to land.
+func lostBetweenJobs(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
+	if cause != boardpb.EndedBy_ENDED_BY_EXPIRED && cause != boardpb.EndedBy_ENDED_BY_LOOP_CLOSED {
+		return false
+	}
+	v := x.ItemReview(l.Key)
+	return v.GetRefundIfLost() && v.Generation == l.Generation && l.Attempts > 0 && !isUnconfirmed(l) // that has had its refund
+}
+
 func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	if o.Step != boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED {
 		return OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
@@ -119,7 +135,8 @@ func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb
 
 // offer is the rest of Complete for a lease whose holder reviews its completions.
 func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Result {
-	v = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, Failed: v.Failed, CarriedFiles: v.CarriedFiles}
+	v = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, Failed: v.Failed, CarriedFiles: v.CarriedFiles,
+		RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter}
 	x.PutItemReview(v) // the new offer may have the room of the last
 	if resultOf(o) != nil {
 		if r := storeResult(x, o, true); r != nil {

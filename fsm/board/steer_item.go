@@ -45,6 +45,9 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 	next.State, next.Cancelled, next.EndedBy, next.Reason = parked, true, boardpb.EndedBy_ENDED_BY_CANCELLED, why
 	next.FreeTMs, next.EndedTMs, next.EndedWallMs, next.Rev = 0, x.T(), x.Wall(), x.Rev()
 	x.PutLease(next)
+	if v := x.ItemReview(l.Key); v != nil && x.AtLevel(state.Level5) { // no attempt's ending tells a retry to start afresh
+		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes, Failed: v.Failed, CancelledAfter: l.Generation})
+	}
 	x.Emit(ev)
 }
 

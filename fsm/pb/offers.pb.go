@@ -84,8 +84,10 @@ type Review struct {
 	Step       ReviewStep             `protobuf:"varint,3,opt,name=step,proto3,enum=raftboard.board.v1.ReviewStep" json:"step,omitempty"`
 	Note       []byte                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"` // a JSON document of at most 16 KiB, which replaces the attempt's note; empty: that stays
 	// Feature level 5.
-	FailedFiles   []*Attachment `protobuf:"bytes,5,rep,name=failed_files,json=failedFiles,proto3" json:"failed_files,omitempty"`    // what this attempt left when it failed. They replace those of an earlier attempt
-	CarriedFiles  []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"` // with begin: the files of earlier work, which stay until the next begin or the end
+	FailedFiles  []*Attachment `protobuf:"bytes,5,rep,name=failed_files,json=failedFiles,proto3" json:"failed_files,omitempty"`    // what this attempt left when it failed. They replace those of an earlier attempt
+	CarriedFiles []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"` // with begin: the files of earlier work, which stay until the next begin or the end
+	// With resume: no job runs now, so this attempt does not count if its holder dies. The next step ends that.
+	RefundIfLost  bool `protobuf:"varint,7,opt,name=refund_if_lost,json=refundIfLost,proto3" json:"refund_if_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -162,6 +164,13 @@ func (x *Review) GetCarriedFiles() []*Attachment {
 	return nil
 }
 
+func (x *Review) GetRefundIfLost() bool {
+	if x != nil {
+		return x.RefundIfLost
+	}
+	return false
+}
+
 // ItemReview is the record of an item's reviews. It stays as long as the item does.
 type ItemReview struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -170,10 +179,12 @@ type ItemReview struct {
 	Offer      *Offer                 `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`            // the last one
 	Notes      []*ReviewNote          `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`            // the newest attempt first, and only of those that the item lists
 	// Feature level 5.
-	Failed        *FailedFiles  `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`
-	CarriedFiles  []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"` // a read adds their tickets for the holder of the item
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failed         *FailedFiles  `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`
+	CarriedFiles   []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"`        // a read adds their tickets for the holder of the item
+	RefundIfLost   bool          `protobuf:"varint,7,opt,name=refund_if_lost,json=refundIfLost,proto3" json:"refund_if_lost,omitempty"`     // as in Review, of the lease with that generation
+	CancelledAfter uint64        `protobuf:"varint,8,opt,name=cancelled_after,json=cancelledAfter,proto3" json:"cancelled_after,omitempty"` // the item was cancelled while nobody held it, when it had this generation
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ItemReview) Reset() {
@@ -246,6 +257,20 @@ func (x *ItemReview) GetCarriedFiles() []*Attachment {
 		return x.CarriedFiles
 	}
 	return nil
+}
+
+func (x *ItemReview) GetRefundIfLost() bool {
+	if x != nil {
+		return x.RefundIfLost
+	}
+	return false
+}
+
+func (x *ItemReview) GetCancelledAfter() uint64 {
+	if x != nil {
+		return x.CancelledAfter
+	}
+	return 0
 }
 
 // FailedFiles are those of the last failed attempt that stored any. Their ref is KEY@failed.
@@ -573,7 +598,7 @@ var File_fsm_pb_offers_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_offers_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/pb/offers.proto\x12\x12raftboard.board.v1\x1a\x18fsm/pb/attachments.proto\"\x8a\x02\n" +
+	"\x13fsm/pb/offers.proto\x12\x12raftboard.board.v1\x1a\x18fsm/pb/attachments.proto\"\xb0\x02\n" +
 	"\x06Review\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -582,7 +607,8 @@ const file_fsm_pb_offers_proto_rawDesc = "" +
 	"\x04step\x18\x03 \x01(\x0e2\x1e.raftboard.board.v1.ReviewStepR\x04step\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12A\n" +
 	"\ffailed_files\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vfailedFiles\x12C\n" +
-	"\rcarried_files\x18\x06 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\fcarriedFiles\"\xa3\x02\n" +
+	"\rcarried_files\x18\x06 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\fcarriedFiles\x12$\n" +
+	"\x0erefund_if_lost\x18\a \x01(\bR\frefundIfLost\"\xf2\x02\n" +
 	"\n" +
 	"ItemReview\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -592,7 +618,9 @@ const file_fsm_pb_offers_proto_rawDesc = "" +
 	"\x05offer\x18\x03 \x01(\v2\x19.raftboard.board.v1.OfferR\x05offer\x124\n" +
 	"\x05notes\x18\x04 \x03(\v2\x1e.raftboard.board.v1.ReviewNoteR\x05notes\x127\n" +
 	"\x06failed\x18\x05 \x01(\v2\x1f.raftboard.board.v1.FailedFilesR\x06failed\x12C\n" +
-	"\rcarried_files\x18\x06 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\fcarriedFiles\"o\n" +
+	"\rcarried_files\x18\x06 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\fcarriedFiles\x12$\n" +
+	"\x0erefund_if_lost\x18\a \x01(\bR\frefundIfLost\x12'\n" +
+	"\x0fcancelled_after\x18\b \x01(\x04R\x0ecancelledAfter\"o\n" +
 	"\vFailedFiles\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +

@@ -128,7 +128,8 @@ func (x *Txn) trimReview(v *boardpb.ItemReview, l *boardpb.Lease, gone bool) {
 	if gone {
 		reviewTable.put(x, v.Key, nil, true)
 	} else if notes := listedNotes(v, l, l.Generation); len(notes) < len(v.Notes) {
-		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Offer: v.Offer, Notes: notes, Failed: v.Failed, CarriedFiles: v.CarriedFiles})
+		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Offer: v.Offer, Notes: notes, Failed: v.Failed,
+			CarriedFiles: v.CarriedFiles, RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter})
 	}
 }
 
@@ -163,7 +164,7 @@ func (f *forking) reviews() {
 		if stored, _ := leaseTable.in(f.then.published).get(v.Key, f.then.at); stored.now.Rev <= f.then.Rev() {
 			return f.carry("item_review", v, 0)
 		}
-		past := &boardpb.ItemReview{Key: v.Key, Notes: listedNotes(v, f.b.lease(v.Key), 0)}
+		past := &boardpb.ItemReview{Key: v.Key, Notes: listedNotes(v, f.b.lease(v.Key), 0), CancelledAfter: v.CancelledAfter}
 		if listsAttempt(f.b.lease(v.Key), v.Failed.GetGeneration()) {
 			past.Failed = v.Failed
 		}

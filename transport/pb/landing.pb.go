@@ -160,6 +160,7 @@ type Landing struct {
 	Problem       string   `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`                                // why it is held up; stored by another: show it fenced
 	Generation    uint64   `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`
 	SinceWallMs   int64    `protobuf:"varint,10,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"`
+	Ignored       []string `protobuf:"bytes,11,rep,name=ignored,proto3" json:"ignored,omitempty"` // some new files that Git ignores, which never land; stored by another: show them fenced
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -264,6 +265,13 @@ func (x *Landing) GetSinceWallMs() int64 {
 	return 0
 }
 
+func (x *Landing) GetIgnored() []string {
+	if x != nil {
+		return x.Ignored
+	}
+	return nil
+}
+
 var File_transport_pb_landing_proto protoreflect.FileDescriptor
 
 const file_transport_pb_landing_proto_rawDesc = "" +
@@ -277,7 +285,7 @@ const file_transport_pb_landing_proto_rawDesc = "" +
 	"\fReviewAnswer\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.raftboard.board.v1.LeaseR\x05lease\x126\n" +
 	"\x06review\x18\x02 \x01(\v2\x1e.raftboard.board.v1.ItemReviewR\x06review\x125\n" +
-	"\apointer\x18\x03 \x01(\v2\x1b.raftboard.board.v1.PointerR\apointer\"\x93\x02\n" +
+	"\apointer\x18\x03 \x01(\v2\x1b.raftboard.board.v1.PointerR\apointer\"\xad\x02\n" +
 	"\aLanding\x12\x16\n" +
 	"\x06branch\x18\x01 \x01(\tR\x06branch\x12\x14\n" +
 	"\x05stage\x18\x02 \x01(\tR\x05stage\x12\x16\n" +
@@ -291,7 +299,8 @@ const file_transport_pb_landing_proto_rawDesc = "" +
 	"generation\x18\t \x01(\x04R\n" +
 	"generation\x12\"\n" +
 	"\rsince_wall_ms\x18\n" +
-	" \x01(\x03R\vsinceWallMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	" \x01(\x03R\vsinceWallMs\x12\x18\n" +
+	"\aignored\x18\v \x03(\tR\aignoredB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_landing_proto_rawDescOnce sync.Once

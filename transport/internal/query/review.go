@@ -27,7 +27,7 @@ func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, ans
 	}
 	v, o := out.Review, out.Review.GetOffer()
 	if o != nil && (!q.WithResult || !state.ScopeOf(b.Cluster(), actor).Reaches(cmp.Or(o.ResultsKey, q.Key))) {
-		out.Review = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes,
+		out.Review = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter,
 			Offer: &boardpb.Offer{Worker: o.Worker, ResultsKey: o.ResultsKey, Cites: o.Cites}}
 	} else if l := out.Lease; len(o.GetAttachments())+len(v.GetCarriedFiles()) > 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == state.Principal(actor) {
 		out.Review = proto.CloneOf(v) // its holder attaches them when it lands the result
