@@ -46,7 +46,13 @@ func Landing(l *wirepb.Landing, files int) string {
 	case landnote.Abandoned:
 		text = "did not land; the next worker in its clone saves any work"
 	}
-	return Join(text, labelled("the work is only in the clone on ", l.OnlyOn), labelled("files: ", Files(l, files)))
+	return Join(text, labelled("the work is only in the clone on ", l.OnlyOn), labelled("files: ", Files(l, files)),
+		labelled("left out, because Git ignores them: ", Ignored(l, files)))
+}
+
+// Ignored is Files for the new files that Git ignores.
+func Ignored(l *wirepb.Landing, most int) string {
+	return Files(&wirepb.Landing{Files: l.GetIgnored(), FilesChanged: uint32(len(l.GetIgnored()))}, most)
 }
 
 // Files is "a.go, b.go and 3 more". It quotes a name that could pass for several, or that has hidden characters.

@@ -88,6 +88,7 @@ func landing(l *wirepb.Landing) Object {
 	o.AddSet("commit", l.Commit)
 	o.AddSet("files", l.Files)
 	o.AddSet("files_changed", l.FilesChanged)
+	o.AddSet("ignored", l.Ignored)
 	o.AddSet("problem", l.Problem)
 	o.AddSet("ref", l.Ref)
 	o.AddSet("only_on", l.OnlyOn)

@@ -63,14 +63,14 @@ func TestOnlyThePresentResultShowsACommit(t *testing.T) {
 		a.end("fail", `{}`)
 		c.call(200, "GET /why/claims/a", "").want(`{"landings":null}`)
 
-		a = c.gitAttempt("claims/a", "landed", aCommit+`,"files":["a"],"files_changed":7`)
+		a = c.gitAttempt("claims/a", "landed", aCommit+`,"files":["a"],"files_changed":7,"ignored":["bin/x"]`)
 		gatewaytest.Review(t, a.Lease, boardpb.ReviewStep_REVIEW_STEP_BEGIN, "")
 		for _, body := range []string{`{"result":1}`, `{"next":"claims/*"}`} {
 			a.end("complete", body).want(`{"outcome":"ok","offered":true,"message":"~end your turn now"}`)
 		}
 		gatewaytest.Review(t, a.Lease, boardpb.ReviewStep_REVIEW_STEP_END, "")
 		a.end("complete", `{}`).want(`{"offered":null}`)
-		c.wantLanding("results", `{"stage":"landed","files":["a"],"files_changed":7,`+aCommit+`}`)
+		c.wantLanding("results", `{"stage":"landed","files":["a"],"files_changed":7,"ignored":["bin/x"],`+aCommit+`}`)
 		c.call(200, "GET /why/claims/a", "").want(`{"landings":[{"stage":"landed","sent_back":null}]}`)
 
 		c.call(200, "POST /items/reopen", `{"key":"claims/a"}`)

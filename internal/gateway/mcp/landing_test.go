@@ -14,9 +14,9 @@ func TestAnAgentStopsAfterItsOfferAndTheLeadSeesWhatLanded(t *testing.T) {
 	t.Parallel()
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		note := func(stage string) string {
-			return `{"branch":"main","stage":"` + stage + `","commit":"` + strings.Repeat("a", 40) + `","ref":"refs/raftboard/x","files":["a.go","b\n- c"],"files_changed":3}`
+			return `{"branch":"main","stage":"` + stage + `","commit":"` + strings.Repeat("a", 40) + `","ref":"refs/raftboard/x","files":["a.go","b\n- c"],"files_changed":3,"ignored":["bin/x"]}`
 		}
-		const saved, landed = `.*to see the work: git fetch origin refs/raftboard/x && git show FETCH_HEAD`, `.*landed on main as a{12}; files: a.go, "b\\n- c" and 1 more`
+		const saved, landed = `.*to see the work: git fetch origin refs/raftboard/x && git show FETCH_HEAD`, `.*landed on main as a{12}; files: a.go, "b\\n- c" and 1 more; left out, because Git ignores them: bin/x`
 		enqueue(t, c, &boardpb.Item{Key: "claims/a"})
 		lead, _ := startBridge(t, c, "")
 		held := claimAsWorker(t, c, "claims/a")

@@ -175,6 +175,7 @@ type Landing = {
   commit?: string;
   files?: string[];
   files_changed?: number;
+  ignored?: string[];
   problem?: string;
   only_on?: string;
   command?: string;

@@ -22,9 +22,14 @@ type Note struct {
 	Ref          string   `json:"ref,omitempty"`     // where the work is saved, or will be if it does not land
 	OnlyOn       string   `json:"only_on,omitempty"` // the host that has Ref, if the remote does not
 	Problem      string   `json:"problem,omitempty"`
+	Ignored      []string `json:"ignored,omitempty"` // new files that Git ignores, in brief
+
+	// With parallel checks, the items behind this one build on Proposed, or pass it if it stands aside. Until then they wait.
+	Proposed string `json:"proposed,omitempty"`
+	Aside    bool   `json:"aside,omitempty"`
 
 	From *Work `json:"from,omitempty"` // what this attempt started from
-	Next *Work `json:"next,omitempty"` // what the next one starts from, if the worker ended this one itself
+	Next *Work `json:"next,omitempty"` // what the next one starts from, if not from the same
 }
 
 // Work is saved work that a later attempt goes on with.
@@ -35,4 +40,21 @@ type Work struct {
 	FinishedFor string `json:"finished_for,omitempty"`
 	Postponed   int    `json:"postponed,omitempty"` // how often it has been put off
 	Attached    string `json:"attached,omitempty"`  // a hash of its attachments, which wait in the item's offer
+
+	Form      string   `json:"form,omitempty"`       // of finished work that is no plain commit
+	Ignored   []string `json:"ignored,omitempty"`    // of finished work, as in Note
+	Deaths    int      `json:"deaths,omitempty"`     // of workers that held it and ran no command
+	Unpushed  bool     `json:"unpushed,omitempty"`   // only its worker's clone has it
+	Unusable  int      `json:"unusable,omitempty"`   // for so many attempts in a row
+	LostRaces int      `json:"lost_races,omitempty"` // conflicts with other items
+	TakesTurn bool     `json:"takes_turn,omitempty"` // the attempt first reserves the files of the work
 }
+
+// The forms of finished work. They are a part of Work.FinishedFor, so that a worker which does not know them never just lands the work.
+const (
+	Merge       = "merge"
+	Uncommitted = "uncommitted" // it still needs its message, and has to pass the commit hooks
+)
+
+// MaxIgnored is how many ignored files or directories a note names.
+const MaxIgnored = 8

@@ -60,7 +60,7 @@ func landingOf(l *boardpb.Lease, stored *boardpb.ReviewNote) *wirepb.Landing {
 	}
 	out := &wirepb.Landing{Branch: oneLine([]byte(note.Branch), maxName), Stage: stageOf(l, stored.Generation, note),
 		Files: note.Files[:min(len(note.Files), maxFiles)], FilesChanged: max(note.FilesChanged, uint32(len(note.Files))),
-		Generation: stored.Generation, SinceWallMs: stored.WallMs}
+		Generation: stored.Generation, SinceWallMs: stored.WallMs, Ignored: note.Ignored[:min(len(note.Ignored), landnote.MaxIgnored)]}
 	switch out.Stage {
 	case "":
 		return nil
@@ -94,7 +94,7 @@ func stageOf(l *boardpb.Lease, generation uint64, note landnote.Note) string {
 		note.Stage == landnote.HeldUp && last && postponed,
 		underWay && last && l.State == boardpb.LeaseState_LEASE_STATE_HELD:
 		return note.Stage
-	case (note.Stage == landnote.Saved || note.Stage == landnote.HeldUp) && hasSavedWork(note):
+	case (note.Stage == landnote.Saved || note.Stage == landnote.HeldUp || underWay && note.Next != nil) && hasSavedWork(note):
 		return landnote.Saved
 	case underWay && note.Ref != "":
 		return landnote.Abandoned

@@ -204,6 +204,7 @@ class Landing(Record):
     """What became of the files that an attempt changed under `work --git`.
 
     `commit` is on `branch` only if `stage` is "landed". `files` has the first names, and `ref` any saved work.
+    `ignored` names some new files that Git ignores, which never land.
     """
 
     stage: str
@@ -214,6 +215,7 @@ class Landing(Record):
     ref: str = ""
     only_on: str = ""
     problem: str = ""
+    ignored: list[str] = field(default_factory=list, hash=False)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -92,6 +92,7 @@ type resultSheet struct {
 	flags           resultFlags
 	inputs, results valueColumns
 	landings        bool // some item has one
+	ignored         bool // some landing names such files
 	files           bool // some item has any, or may have
 }
 
@@ -104,6 +105,7 @@ func newResultSheet(out *render.Printer, f resultFlags) *resultSheet {
 func (s *resultSheet) learn(item *wirepb.ItemResult) error {
 	s.files = s.files || hasFiles(item)
 	s.landings = s.landings || item.Landing != nil
+	s.ignored = s.ignored || len(item.Landing.GetIgnored()) > 0
 	return cmp.Or(s.inputs.learn(item.Key, item.Input), s.results.learn(item.Key, item.Result))
 }
 
@@ -128,6 +130,9 @@ func (s *resultSheet) printHeader() error {
 	}
 	for _, name := range s.flags.sums {
 		last = append(last, "sums."+name)
+	}
+	if s.ignored {
+		last = append(last, "ignored_files")
 	}
 	taken := map[string]bool{"": true, "key": true}
 	for _, name := range slices.Concat(s.inputs.whole(), s.results.whole(), last) {
@@ -169,7 +174,10 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 			row = append(row, render.CSVText(strings.Join(transfer.Names(files), "\n")))
 		}
 	}
-	return s.out.CSVRow(append(row, sumCells(item, s.flags.sums)...))
+	if row = append(row, sumCells(item, s.flags.sums)...); s.ignored {
+		row = append(row, render.CSVText(attempttext.Ignored(item.Landing, landnote.MaxIgnored)))
+	}
+	return s.out.CSVRow(row)
 }
 
 // sumCells leaves the cell of a count empty if no attempt has reported it.

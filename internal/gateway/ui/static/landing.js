@@ -22,7 +22,7 @@ function sentence({ stage, branch, commit, problem }) {
   }[stage];
 }
 
-/** @param {Landing} landing */
+/** @param {Partial<Landing>} landing */
 function fileNames({ files = [], files_changed = 0 }, most = Infinity) {
   const shown = files.slice(0, most);
   return [
@@ -31,17 +31,22 @@ function fileNames({ files = [], files_changed = 0 }, most = Infinity) {
   ];
 }
 
+/** @param {string[]} files */
+const leftOut = (files) => html`Left out, because Git ignores them: ${fileNames({ files })}`;
+
 /** @param {Landing} [landing] */
 export const landingNote = (landing) =>
   landing &&
   html`<span class="clamp">${sentence(landing)}</span>
-    ${landing.files && html`<small class="clamp line">${fileNames(landing, FILES_IN_A_ROW)}</small>`}`;
+    ${landing.files && html`<small class="clamp line">${fileNames(landing, FILES_IN_A_ROW)}</small>`}
+    ${landing.ignored && html`<small class="clamp line">${leftOut(landing.ignored)}</small>`}`;
 
 /** @param {Landing} landing */
 const attempt = (landing) => html`<article key=${landing.generation}>
   <header>${badge(landing.sent_back ? "sent back" : landing.stage)}<span>${sentence(landing)}</span>
     <small>generation ${landing.generation} · ${age(landing.since)}</small></header>
   ${landing.files_changed && html`<p>${plural(landing.files_changed, "file")}: ${fileNames(landing)}</p>`}
+  ${landing.ignored && html`<p>${leftOut(landing.ignored)}</p>`}
   ${landing.only_on && html`<p>The work is only in the clone on <bdi>${visible(landing.only_on)}</bdi>.</p>`}
   ${landing.command && html`<code>${landing.command}</code>`}
 </article>`;
