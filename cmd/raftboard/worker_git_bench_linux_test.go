@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ var (
 	gitFiles  = flag.Int("git-files", 10_000, "the files in the repository of BenchmarkGit")
 	gitItems  = flag.Int("git-items", 10, "the items in one turn of BenchmarkGit")
 	gitRounds = flag.Int("git-rounds", 5, "the turns that each side of BenchmarkGit/time gets")
+	gitSerial = flag.String("git-serial", "", "another build of raftboard, for the side of BenchmarkGit/train that checks one item at a time")
 )
 
 const gitAgent = `echo $RAFTBOARD_KEY >${RAFTBOARD_KEY#claims/}`
@@ -103,6 +105,8 @@ func BenchmarkGit(b *testing.B) {
 		b.ReportMetric(g.number("wc -l <~/checks")/float64(items), "checks/item")
 		b.ReportMetric(seconds/float64(items), "s/item")
 	})
+	b.Run("train", func(b *testing.B) { startGitBench(b).compareWithSerialChecks(false) })
+	b.Run("train-failing", func(b *testing.B) { startGitBench(b).compareWithSerialChecks(true) })
 	for _, items := range []int{*gitItems, 10 * *gitItems} {
 		b.Run(fmt.Sprint("disk-", items), func(b *testing.B) { startGitBench(b).measureDisk(items) })
 	}
@@ -127,6 +131,30 @@ func (g gitBench) compareWithBareGit(check string) {
 	g.b.ReportMetric(median(ratios), "x-bare")
 	g.b.ReportMetric(median(worker)/float64(*gitItems), "s/item")
 	g.b.ReportMetric(median(bare)/float64(*gitItems), "bare-s/item")
+}
+
+// compareWithSerialChecks uses a check that waits 5 s. If items are to fail, it refuses every commit with the file of a tenth item.
+func (g gitBench) compareWithSerialChecks(failing bool) {
+	items := 8 * *gitItems
+	check, good := "echo >>~/checks; sleep 5", items
+	if failing {
+		check, good = check+"; ! ls | grep -e '-.*5$'", items-items/10
+	}
+	timeOf := func(name, binary string, flags ...string) float64 {
+		g.shell("rm -f ~/checks")
+		worker := g.worker(name, items, append(flags, "--git=agents", "-j=16", "--max-attempts=1", "--check", check, "--", "sh", "-c", gitAgent)...)
+		cmd := exec.Command("sh", slices.Concat([]string{"-c", `"$@" || test $? = 4`, "sh", cmp.Or(binary, worker.Path)}, worker.Args[1:])...)
+		cmd.Env = worker.Env
+		_, seconds := g.run(cmd)
+		if landed := g.number("git -C ../remote.git rev-list --count agents -- '" + name + "-*'"); int(landed) != good {
+			g.b.Fatalf("%v items landed, want %d", landed, good)
+		}
+		g.b.ReportMetric(seconds, name+"-s")
+		return seconds
+	}
+	serial := timeOf("serial", *gitSerial)
+	g.b.ReportMetric(serial/timeOf("train", "", "--parallel-checks=8"), "x-serial")
+	g.b.ReportMetric(g.number("wc -l <~/checks")/float64(items), "checks/item")
 }
 
 // measureDisk reports what four slots add to the clone and the trees. Each check takes a sample, while the other slots fill the line.

@@ -51,7 +51,7 @@ export function attemptTests() {
       await work(
         "landing",
         "coder",
-        `echo $RAFTBOARD_KEY | tee parser.go "${MARKUP}"`,
+        `echo $RAFTBOARD_KEY | tee parser.go "${MARKUP}"; echo .gitignore >.gitignore`,
         "--git",
         "agents",
         "--check",
@@ -61,6 +61,7 @@ export function attemptTests() {
     const page = await open(t, "landing/items?status=done");
     await see(page, /Landed on agents as [0-9a-f]{12}/);
     await see(page, MARKUP);
+    await see(page, "Left out, because Git ignores them: .gitignore");
     writeFileSync("broken", "");
     await board.post(["b"]);
     await follow(page, "landing");

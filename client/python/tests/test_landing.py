@@ -8,6 +8,7 @@ JOB = """
 import pathlib, raftboard
 with raftboard.Board() as board, board.adopt() as lease:
     pathlib.Path("new.txt").touch()
+    pathlib.Path(".gitignore").write_text(".gitignore")
     assert lease.complete(7).offered
 """
 
@@ -30,4 +31,5 @@ def test_a_job_offers_its_result_and_the_row_has_its_commit(binary, node, board,
         assert not lease.complete().offered
     a, b = board.results("claims/*")
     assert (a.result, a.landing.commit, a.landing.files) == (7, run("git", "rev-parse agents"), ["new.txt"])
+    assert a.landing.ignored == [".gitignore"]
     assert b.landing is None

@@ -53,3 +53,36 @@ END`,
 		})
 	}
 }
+
+// The check of the released worker must overlap no other, and each side goes on with the other's conflicts.
+func TestAReleasedWorkerSharesABranchWithParallelChecks(t *testing.T) {
+	t.Parallel()
+	if oldLevel() < 4 { // it has no --git
+		return
+	}
+	c := startCluster(t, 1, newBinary)
+	c.awaitLevel(fsm.MaxLevel)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	defer cancel()
+	sh := exec.CommandContext(ctx, "sh", "-exc", `
+git config --global user.name Ann; git config --global user.email ann@example.com
+git init -q --bare remote; git clone -q remote old; git -C old commit -q --allow-empty -m Start; git -C old push -q; git clone -q remote new
+seq 24 | "$NEW" post --from - --format lines --key 'claims/{line}'
+agent='n=$(cat); touch $n; test $((n % 4)) = 0 || exit 0; echo $n >>list; sed -i "/^[<=>]/d" list; sort -uo list list'
+work() {
+	(cd $1; exec "$2" work 'claims/*' --as $1 --git agents -j 3 --until-empty --max-attempts 20 --retry-after 1ms $4 \
+		--check "flock -n $3 ~/port git rev-parse HEAD >>~/checked-$1 || touch ~/overlap" -- sh -c "$agent")
+}
+work old "$OLD" -x &
+work new "$NEW" -s --parallel-checks=3
+wait $!
+test -s checked-old; test -s checked-new; test ! -e overlap
+test $(git -C remote rev-list HEAD..agents | grep -c -f ~/checked-old -f ~/checked-new) = 24
+test $(git -C remote show agents:list | wc -l) = 6`)
+	sh.Dir, sh.WaitDelay = t.TempDir(), time.Second
+	sh.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + sh.Dir, "GIT_CONFIG_NOSYSTEM=1", "RAFTBOARD_AS=w1", "RAFTBOARD_TIMEOUT=1m",
+		"RAFTBOARD_ENDPOINTS=" + c.addrs[0], "OLD=" + os.Getenv(oldBinary), "NEW=" + os.Getenv(newBinary)}
+	if out, err := sh.CombinedOutput(); err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+}

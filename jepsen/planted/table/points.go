@@ -44,7 +44,8 @@ func Points() []Point {
 
 // LandingPoints names the points of a worker under "work --git". The tests of deploy/internal/landing strike at each.
 func LandingPoints() []string {
-	return list("land.prepared", "land.committed", "land.locked", "land.checked", "land.pushed", "land.completed", "land.published", "land.saving")
+	return list("land.prepared", "land.committed", "land.secured", "land.locked", "land.proposed", "land.checked", "land.pushed",
+		"land.completed", "land.published", "land.saving")
 }
 
 // CheckFault says what is wrong with a list as FAULT holds it, before anything is built for it:

@@ -286,5 +286,7 @@ func landing() []Mutant {
 	return []Mutant{
 		{Name: "M63", What: "a worker pushes to the branch before it completes the item", Where: "cmd/raftboard/internal/land/line.go",
 			Fires: list("once", "fenced"), Driver: Test, Test: "-tags deploy ./deploy/internal/landing -run EachStep/M63"},
+		{Name: "M65", What: "an item lands on a predecessor that failed", Where: "cmd/raftboard/internal/land/line.go",
+			Fires: list("checked", "fenced"), Driver: Test, Test: "-tags deploy ./deploy/internal/landing -run EachStep/M65"},
 	}
 }

@@ -52,7 +52,7 @@ func (b *Branch) KindOfOutput() string { return fmt.Sprintf("git %s %s", b.Name,
 
 // storeFiles gives the result the command's files, and the inherited ones that those do not replace.
 func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer, committed bool) error {
-	own, err := a.Files(ctx, offer, asJSON(unstoredWork{landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit}, committed,
+	own, err := a.Files(ctx, offer, asJSON(unstoredWork{landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit, Ignored: a.note.Ignored}, committed,
 		&boardpb.Offer{Worker: a.Worker, Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.inherited}}))
 	a.done.Attachments = withInherited(own, a.inherited)
 	a.offered = a.offered && len(a.done.Attachments) == len(own)
@@ -74,7 +74,11 @@ func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 	if !found || err != nil {
 		return nil, err
 	}
-	if json.Unmarshal(done.Result, &work) != nil || !work.Committed || work.Commit != "" && a.clone.commitOf(ctx, work.Ref) != work.Commit {
+	q := a.clone.inquire(ctx)
+	if json.Unmarshal(done.Result, &work) != nil || !work.Committed || work.Commit != "" && q.commitOf(work.Ref) != work.Commit {
+		if q.err != nil {
+			return nil, a.putOff(ctx, q.err)
+		}
 		a.log("this clone has no commit that goes with the kept files, so the command runs after all")
 		return nil, nil
 	}
@@ -87,7 +91,7 @@ func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 	if a.note.From = nil; work.Commit != "" {
 		a.note.From = &work.Work
 	}
-	err := a.takeOver(ctx, work.Commit, work.Offer)
+	err := a.takeOver(ctx, &work.Work, work.Offer)
 	a.offered, a.clearedOffer = false, err == nil // the board has not seen this offer
 	return err
 }
@@ -96,7 +100,7 @@ func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 func (a *attempt) passOnFiles(ctx context.Context) {
 	files, next := a.inherited, a.note.Next
 	if next != nil {
-		files, next.Attached = a.done.Attachments, hashOfFiles(a.done.Attachments)
+		files = a.done.Attachments
 	}
 	if len(files) > 0 && a.clearedOffer && (next == nil || next.FinishedFor == "") {
 		parting, cancel := a.lastPush(ctx)

@@ -43,37 +43,46 @@ type Place struct {
 type attempt struct {
 	*Branch
 	Task
-	id   attemptID
-	tree *tree
-	note landnote.Note
+	id       attemptID
+	tree     *tree
+	note     landnote.Note
+	sentNote string
 
 	done    client.Done
 	cites   []string
 	offered bool // the board has done and cites
-	// The candidate is the work on top of checkedOn. It has passed the check.
-	candidate, checkedOn string
-	inDoubt              bool // a completion got no answer
+	inDoubt bool // a completion got no answer
+
+	commandsMessage bool            // the commit has no subject of ours
+	uncommitted     bool            // the finished work is handed over without a commit that could land
+	secured         bool            // any worker could land the work
+	pushed          string          // the last commit that the pre-push hook has passed
+	passingRefs     map[string]bool // on the remote, and needless once the work has landed
+	candidate       candidate
+	lock, turn      *client.Lock // the place in the line, and the turn at the work's files
+	lostRaces       int
+	takesTurn       bool // the next attempt does
+
+	hasPrerequisites bool
+	landingStart     string // of the tip whose branch had them
 
 	inherited    []*boardpb.Attachment // of the earlier work
 	clearedOffer bool                  // by beginning a new review
 }
 
-// mendable is a failure after which the next attempt goes on with the work.
-type mendable struct{ error }
-
-func (m mendable) Unwrap() error { return m.error }
-
 // Attempt runs a task in a work tree of its own. It returns nil once it has completed the item. Otherwise it has saved
 // the work, and the error is that of a work function.
 func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	task.Env = b.clone.environment(task.Env)
-	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}}
+	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}, passingRefs: map[string]bool{}}
 	err := a.work(ctx)
 	if a.tree == nil {
 		return err
 	}
-	if _, is := errors.AsType[mendable](err); is && ctx.Err() == nil {
-		a.note.Next = &landnote.Work{}
+	if is[uncommitted](err) && ctx.Err() == nil {
+		err = a.keepUncommitted(ctx, err)
+	} else if is[mendable](err) && ctx.Err() == nil {
+		a.note.Next = a.nextWork()
 	}
 	ctx = context.WithoutCancel(ctx)
 	if err != nil {
@@ -82,6 +91,9 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 			b.warn(ctx, unsaved)
 			return err
 		}
+	}
+	if delete(a.passingRefs, a.ownRef()); len(a.passingRefs) > 0 { // each look at the remote fetches them
+		concurrent.Notify(b.sweepNow)
 	}
 	b.warn(ctx, a.tree.remove())
 	return err
@@ -93,10 +105,7 @@ func (a *attempt) work(ctx context.Context) error {
 		return err
 	}
 	a.note = landnote.Note{Branch: a.Name, From: a.earlierWork(item)}
-	v, err := a.look(ctx)
-	if err == nil {
-		err = a.fetchEarlier(ctx)
-	}
+	v, err := a.findStart(ctx, item.Lease)
 	if err != nil {
 		return a.putOff(ctx, err)
 	}
@@ -106,12 +115,15 @@ func (a *attempt) work(ctx context.Context) error {
 	}
 	a.tree = a.newTree(a.id, v.base(), a.Env)
 	a.note.Ref = a.tree.Ref
-	if kept != nil {
+	switch from := a.note.From; {
+	case kept != nil:
 		err = a.takeOverKept(ctx, kept)
-	} else if from := a.note.From; from != nil && from.FinishedFor != "" {
-		err = a.takeOver(ctx, from.Commit, item.Review.Offer)
-	} else {
+	case from == nil || from.FinishedFor == "":
 		err = a.runCommand(ctx, item.GetReview())
+	case from.Form == landnote.Uncommitted:
+		err = a.commitEarlier(ctx, item.Review.Offer)
+	default:
+		err = a.takeOver(ctx, from, item.Review.Offer)
 	}
 	if err != nil {
 		return err
@@ -125,6 +137,26 @@ func (a *attempt) work(ctx context.Context) error {
 	return err
 }
 
+// findStart waits for the item's turn, and returns the view from which its work starts.
+func (a *attempt) findStart(ctx context.Context, item *boardpb.Lease) (v view, err error) {
+	if from := a.note.From; from != nil {
+		a.lostRaces, a.takesTurn, a.note.Stage = from.LostRaces, from.TakesTurn, landnote.Working
+		if err := a.resumeReview(ctx, from); err != nil {
+			return v, err
+		}
+	}
+	if err = a.fetchEarlier(ctx); err == nil {
+		err = a.takeTurn(ctx)
+	}
+	if err == nil {
+		v, err = a.look(ctx)
+	}
+	if err == nil {
+		err = a.checkPrerequisites(ctx, item, v)
+	}
+	return v, err
+}
+
 // runCommand ends with the work committed and the result at hand, with its files stored.
 func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) error {
 	conflicts, err := a.prepare(ctx)
@@ -134,9 +166,11 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	if err != nil {
 		return a.putOff(ctx, err)
 	}
-	a.prepared.Store(true)
+	if !a.prepared.Swap(true) {
+		a.warn(ctx, a.tree.findMissingTools(ctx))
+	}
 	rules := a.rules(conflicts) + a.inheritFiles(ctx, earlier)
-	if err := a.beginReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN); err != nil {
+	if err := a.beginReview(ctx); err != nil {
 		return err
 	}
 	a.tree.InUse, a.clearedOffer = true, true
@@ -149,7 +183,9 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	place.Env = append(place.Env, "RAFTBOARD_CONFLICTS="+strings.Join(conflicts[:min(len(conflicts), namedInEnv)], "\n"))
 	place.Rules = rules
 	limited, cancel := a.limited(ctx)
+	stop := a.limitTurn(ctx)
 	done, ended := a.Run(limited, place)
+	stop()
 	cancel()
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](ended); ended != nil && !exitedWell {
 		return ended
@@ -164,10 +200,7 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 		a.cites, done.Cites = done.Cites, nil
 		a.done = done
 	}
-	limited, cancel = a.limited(ctx) // for the hooks
-	defer cancel()
-	err = a.commit(limited)
-	if _, goesOn := errors.AsType[mendable](err); goesOn || err == nil { // before the line, where an upload would hold up the others
+	if err = a.commit(ctx); err == nil || is[mendable](err) || is[uncommitted](err) { // before the line, where an upload would hold up the others
 		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer(), err == nil), err)
 	}
 	return err
@@ -178,15 +211,12 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	if err := t.checkOut(ctx); err != nil {
 		return nil, err
 	}
-	if err := t.updateSubmodules(ctx); err != nil {
+	if err := cmp.Or(t.disownCheckout(ctx), t.updateSubmodules(ctx)); err != nil {
 		return nil, err
 	}
 	if a.note.From != nil {
-		t.Refused = a.clone.wasRefused(ctx, a.note.From.Commit)
 		if conflicts, err = t.applyEarlier(ctx, a.note.From.Commit); err != nil {
-			a.note.From = nil // or no attempt could ever start
-			a.prepared.Store(true)
-			return nil, fmt.Errorf("the earlier work does not apply, so the next attempt starts without it: %w", err)
+			return nil, unusableWork{fmt.Errorf("the earlier work does not apply: %w", err)}
 		}
 	}
 	if err = t.copySettings(ctx); err == nil && a.Setup != "" {
@@ -199,26 +229,13 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 			return nil
 		})
 	}
+	if err == nil && a.note.From != nil {
+		err = a.mergeSetupAndWork(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return conflicts, t.noteShared(ctx)
-}
-
-// takeOver makes ready to land what an earlier attempt has finished.
-func (a *attempt) takeOver(ctx context.Context, commit string, offer *boardpb.Offer) error {
-	prepare := a.tree.checkOut
-	if a.Check == "" && a.clone.hasPushHook() {
-		prepare = a.prepareForHook
-	}
-	err := prepare(ctx)
-	if err != nil {
-		return a.putOff(ctx, err)
-	}
-	a.log("the work of an earlier attempt only has to land, so the command does not run again")
-	a.tree.Commit = commit
-	a.accept(offer, a.Worker)
-	return a.beginReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME)
 }
 
 func (a *attempt) accept(offer *boardpb.Offer, me string) {
@@ -228,17 +245,23 @@ func (a *attempt) accept(offer *boardpb.Offer, me string) {
 	}
 }
 
-func (a *attempt) beginReview(ctx context.Context, step boardpb.ReviewStep) error {
+func (a *attempt) beginReview(ctx context.Context) error {
 	a.note.Stage = landnote.Working
-	send := func(carried []*boardpb.Attachment) error {
-		op := a.id.review(step, a.note)
-		op.GetReview().CarriedFiles = carried
-		return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{op}))
-	}
+	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN, func(r *boardpb.Review) {
+		r.CarriedFiles = a.inherited // below feature level 5, only passOnFiles keeps them
+	})
+}
+
+// stepReview also stores the note. It leaves out the fields of feature level 5 if the cluster is below that.
+func (a *attempt) stepReview(ctx context.Context, step boardpb.ReviewStep, addLevel5 func(*boardpb.Review)) error {
+	send := func(op *boardpb.TxnOp) error { return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{op})) }
+	op := a.id.review(step, a.note)
+	addLevel5(op.GetReview())
+	a.sentNote = string(op.GetReview().Note)
 	return a.insist(ctx, func() error {
-		err := send(a.inherited)
-		if errors.Is(err, client.ErrNotActive) && len(a.inherited) > 0 { // below feature level 5, only passOnFiles keeps them
-			return send(nil)
+		err := send(op)
+		if errors.Is(err, client.ErrNotActive) {
+			return send(a.id.review(step, a.note))
 		}
 		return err
 	})
@@ -260,7 +283,7 @@ func (a *attempt) readOwnItem(ctx context.Context) (item *wirepb.ReviewAnswer, e
 func (a *attempt) insist(ctx context.Context, call func() error) error {
 	for n := 0; ; n++ {
 		err := call()
-		if err == nil || isFinal(err) || errors.Is(err, errTipMoved) {
+		if err == nil || isFinal(err) || errors.Is(err, errTipMoved) || errors.Is(err, errOutOfLine) {
 			return err
 		}
 		if a.warn(ctx, err); concurrent.Sleep(ctx, pause(n, 2*time.Second)) != nil {
@@ -271,27 +294,53 @@ func (a *attempt) insist(ctx context.Context, call func() error) error {
 
 // tell shows readers how far the attempt is. Landing does not depend on it.
 func (a *attempt) tell(ctx context.Context, stage string, problem error) {
-	words := ""
-	if problem != nil {
-		words = cut(a.Mask(problem.Error()), 600)
+	if a.note.Stage, a.note.Problem = stage, ""; problem != nil {
+		a.note.Problem = cut(a.Mask(problem.Error()), 600)
 	}
-	if a.warn(ctx, problem); stage != a.note.Stage || words != a.note.Problem {
-		a.note.Stage, a.note.Problem = stage, words
-		a.warn(ctx, a.storeNote(ctx, a.id, a.note))
+	a.warn(ctx, problem)
+	a.sendNote(ctx)
+}
+
+// waitThrough pauses after the n-th failure that is not the item's fault, and tells whether to try again.
+func (a *attempt) waitThrough(ctx context.Context, n int, problem error) bool {
+	if a.tell(ctx, landnote.HeldUp, problem); n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil { // the trouble may be only this machine's
+		a.turn = nil
+	}
+	return a.wait(ctx, n)
+}
+
+func (a *attempt) sendNote(ctx context.Context) {
+	if text := string(asJSON(a.note)); text != a.sentNote {
+		err := a.storeNote(ctx, a.id, a.note)
+		if a.warn(ctx, err); err == nil {
+			a.sentNote = text
+		}
 	}
 }
 
 // ErrCannotStart marks an item that was postponed before its command ran. The worker has warned of the cause.
 var ErrCannotStart = errors.New("the command cannot start yet")
 
-// putOff gives back an item whose command cannot start now. It waits first, or the slot would run through the whole queue.
+// putOff gives back an item whose command cannot start now.
 func (a *attempt) putOff(ctx context.Context, problem error) error {
 	a.note.Ref = ""
-	a.tell(ctx, landnote.HeldUp, problem)
-	if a.wait(ctx, 2+len(a.Lease.Previous())); ctx.Err() != nil {
+	delay := pause(len(a.Lease.Previous()), 30*time.Second)
+	switch {
+	case is[waitsForTurn](problem): // takeTurn has stored the note
+	case is[unusableWork](problem) && ctx.Err() == nil:
+		return a.awaitEarlier(ctx, problem)
+	case errors.Is(problem, errPrerequisiteDropped):
+		a.tell(ctx, landnote.HeldUp, problem)
+		a.warn(ctx, a.ask(ctx, "dropped "+a.landingStart, a.note.Problem))
+	default: // the next item would meet the same, so the slot waits rather than run through the whole queue
+		a.tell(ctx, landnote.HeldUp, problem)
+		a.wait(ctx, 2+len(a.Lease.Previous()))
+		delay = time.Second
+	}
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return client.RetryAfter(time.Second, fmt.Errorf("%w: %w", ErrCannotStart, problem))
+	return client.RetryAfter(delay, fmt.Errorf("%w: %w", ErrCannotStart, problem))
 }
 
 func (a *attempt) place() Place {
@@ -307,7 +356,11 @@ func (b *Branch) limited(ctx context.Context) (context.Context, context.CancelFu
 	return context.WithTimeoutCause(ctx, b.TimeLimit, fmt.Errorf("%w of %v", client.ErrTimeLimit, b.TimeLimit))
 }
 
-func (a *attempt) setUp(ctx context.Context) error { return a.shell(ctx, "setup", a.Setup) }
+func (a *attempt) setUp(ctx context.Context) error {
+	err := a.shell(ctx, "setup", a.Setup)
+	a.tree.isSetUp = err == nil
+	return err
+}
 
 // shell runs --setup or --check.
 func (a *attempt) shell(ctx context.Context, name, line string) error {

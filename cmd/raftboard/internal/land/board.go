@@ -15,8 +15,9 @@ import (
 
 // The pointers of a branch have its name behind these.
 const (
-	tipPointer   = "git/"
-	askedPointer = "git-asked/" // which stop a person was last asked about
+	tipPointer      = "git/"
+	askedPointer    = "git-asked/" // which stop a person was last asked about
+	baselinePointer = "git-baseline/"
 )
 
 // tip is the commit that the branch has to contain. Every writer of the board can forge it.

@@ -22,18 +22,23 @@ import (
 
 // Options say where and how a worker lands its items.
 type Options struct {
-	Name         string // of the branch
-	Setup, Check string // lines of shell
-	TimeLimit    time.Duration
-	Board        *client.Board
-	Worker       string   // the author of commits, if Git knows none
-	OwnEnv       []string // of hooks and of the setup, outside an attempt
-	Guard        *job.Guard
-	Mask         job.Mask
-	Say, Warn    func(string)
-	ResumeHint   string          // the command that resumes landing
-	Draining     <-chan struct{} // once closed, attempts no longer wait for the remote or for a person
-	Aborted      <-chan struct{}
+	Name              string // of the branch
+	Setup, Check      string // lines of shell
+	ParallelChecks    int
+	CommitMessage     string // a template; "" for the item's title
+	Pattern           string // of the worker's items
+	MaxAttempts       uint32
+	TimeLimit         time.Duration
+	Board             *client.Board
+	Worker            string   // the author of commits, if Git knows none
+	OwnEnv            []string // of hooks and of the setup, outside an attempt
+	Guard             *job.Guard
+	Mask              job.Mask
+	Say, Warn         func(string)
+	ResumeHint        string // the command that resumes landing
+	RedoHint, WhyHint func(key string) string
+	Draining          <-chan struct{} // once closed, attempts no longer wait for the remote or for a person
+	Aborted           <-chan struct{}
 }
 
 // Branch is one process's access to a branch and its tip. It is safe for concurrent use.
@@ -44,14 +49,18 @@ type Branch struct {
 	home  string   // this process's records, inside .git
 	alive *os.File // locked for as long as this process lives
 
-	looking  chan struct{} // its holder may use latest and followed
-	latest   sighting
-	followed tip
-	conflict atomic.Pointer[mergeConflict]
-	onBranch atomic.Value // the last tip's commit that the branch was seen to contain
-	prepared atomic.Bool  // a work tree has been made and set up
-	sweepNow chan struct{}
-	refused  map[string]bool // saved work that a hook would not let through; only the sweep uses it
+	looking      chan struct{} // its holder may use latest and followed
+	latest       sighting
+	followed     tip
+	conflict     atomic.Pointer[mergeConflict]
+	onBranch     atomic.Value  // the last tip's commit that the branch was seen to contain
+	prepared     atomic.Bool   // a work tree has been made and set up
+	landed       atomic.Bool   // a commit of this process has landed
+	lacksNothing atomic.Value  // the start of a tip whose branch was seen to have all done items
+	checking     chan struct{} // has an entry for each running check
+	sideHooks    sideHooks
+	sweepNow     chan struct{}
+	refused      map[string]bool // saved work that a hook would not let through; only the sweep uses it
 
 	mu     sync.Mutex
 	warned map[string]time.Time
@@ -63,7 +72,7 @@ func Open(ctx context.Context, opts Options) (*Branch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Branch{Options: opts, clone: c, looking: make(chan struct{}, 1), sweepNow: make(chan struct{}, 1),
+	b := &Branch{Options: opts, clone: c, looking: make(chan struct{}, 1), sweepNow: make(chan struct{}, 1), checking: make(chan struct{}, opts.ParallelChecks),
 		refused: map[string]bool{}, warned: map[string]time.Time{}, home: filepath.Join(c.shared, "raftboard", randomName())}
 	if b.trees, err = treesDirectory(); err != nil {
 		return nil, exitcode.Usagef("set RAFTBOARD_TREES to a directory that you may write to", "there is no place for work trees: %v", err)
@@ -189,7 +198,7 @@ func (b *Branch) Watch(ctx context.Context) {
 				continue
 			}
 			swept = time.Now()
-			_ = b.clone.do(ctx, "gc", "--auto", "--quiet") // the other commands leave that out, so as not to hold up the line
+			b.warn(ctx, b.clone.do(ctx, "gc", "--auto", "--quiet")) // the other commands leave that out, so as not to hold up the line
 		}
 		b.sweep(ctx)
 	}
@@ -225,4 +234,13 @@ func (b *Branch) wait(ctx context.Context, n int) bool {
 	case <-ctx.Done():
 	}
 	return false
+}
+
+func (b *Branch) isDraining() bool {
+	select {
+	case <-b.Draining:
+		return true
+	default:
+		return false
+	}
 }

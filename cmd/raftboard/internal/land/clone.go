@@ -24,6 +24,7 @@ type clone struct {
 	hooks    string
 	signs    bool
 	sparse   bool
+	hasLFS   bool // Git LFS is set up on this machine
 }
 
 func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*clone, error) {
@@ -43,19 +44,21 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 		return nil, exitcode.Usagef("run it inside a clone of your repository", "this directory is not in a Git work tree: %v", err)
 	}
 	c.dir, c.shared, c.hooks, c.subdir = places[0], places[1], places[2], places[3]
-	if len(branch) > maxBranchBytes || strings.HasPrefix(branch, "refs/") || c.value(ctx, "check-ref-format", "--branch", branch) != branch || branch == "" {
+	if name, err := c.run(ctx, "check-ref-format", "--branch", branch); err != nil || name != branch || len(branch) > maxBranchBytes || strings.HasPrefix(branch, "refs/") || branch == "" {
 		return nil, exitcode.Usagef("use a name such as agents/json-flag", "%q is not a valid name for a branch", branch)
 	}
+	q := c.inquire(ctx)
 	for _, role := range []string{"AUTHOR", "COMMITTER"} {
 		if c.do(ctx, "var", "GIT_"+role+"_IDENT") != nil {
-			c.identity = append(c.identity, "GIT_"+role+"_NAME="+cmp.Or(c.value(ctx, "config", "user.name"), worker),
-				"GIT_"+role+"_EMAIL="+cmp.Or(c.value(ctx, "config", "user.email"), worker+"@raftboard.invalid"))
+			c.identity = append(c.identity, "GIT_"+role+"_NAME="+cmp.Or(q.lookUp("config", "user.name"), worker),
+				"GIT_"+role+"_EMAIL="+cmp.Or(q.lookUp("config", "user.email"), worker+"@raftboard.invalid"))
 		}
 	}
 	c.env = append(c.env, c.identity...)
-	c.signs = c.value(ctx, "config", "--bool", "commit.gpgSign") == "true"
-	c.sparse = c.value(ctx, "config", "--bool", "core.sparseCheckout") == "true"
-	return c, c.chooseRemote(ctx, branch)
+	c.signs = q.lookUp("config", "--bool", "commit.gpgSign") == "true"
+	c.sparse = q.lookUp("config", "--bool", "core.sparseCheckout") == "true"
+	c.hasLFS = q.lookUp("config", "filter.lfs.clean") != ""
+	return c, cmp.Or(q.err, c.chooseRemote(ctx, branch))
 }
 
 // maxBranchBytes leaves room in the names of the branch's pointers.
@@ -72,16 +75,16 @@ func (c *clone) environment(env []string) []string {
 
 // chooseRemote takes the one that "git push" would.
 func (c *clone) chooseRemote(ctx context.Context, branch string) error {
-	out, err := c.run(ctx, "remote")
-	remotes := strings.Fields(out)
-	if err != nil || len(remotes) == 0 {
-		return err
+	q := c.inquire(ctx)
+	remotes := strings.Fields(q.run("remote"))
+	if len(remotes) == 0 {
+		return q.err
 	}
 	if remote, name, nested := strings.Cut(branch, "/"); nested && slices.Contains(remotes, remote) {
 		return exitcode.Usagef("write only "+name, "%s begins with the name of a remote", branch)
 	}
 	for _, setting := range []string{"branch." + branch + ".pushRemote", "remote.pushDefault", "branch." + branch + ".remote"} {
-		if name := c.value(ctx, "config", setting); slices.Contains(remotes, name) {
+		if name := q.lookUp("config", setting); slices.Contains(remotes, name) {
 			c.remote = cmp.Or(c.remote, name)
 		}
 	}
@@ -94,16 +97,16 @@ func (c *clone) chooseRemote(ctx context.Context, branch string) error {
 	default:
 		return exitcode.Usagef("choose one: git config remote.pushDefault "+remotes[0], "this clone has several remotes, and none is named origin")
 	}
-	if url := c.value(ctx, "remote", "get-url", "--push", c.remote); url != "" && !strings.ContainsAny(url, ":~") && !filepath.IsAbs(url) {
+	if url := q.run("remote", "get-url", "--push", c.remote); url != "" && !strings.ContainsAny(url, ":~") && !filepath.IsAbs(url) {
 		c.git = c.with("url." + filepath.Join(c.dir, url) + ".insteadOf=" + url) // from a work tree, it would lead elsewhere
 	}
-	return nil
+	return q.err
 }
 
 // commitTree makes a commit without a work tree or hooks.
-func (c *clone) commitTree(ctx context.Context, tree, parent, message string) (string, error) {
+func (c *clone) commitTree(ctx context.Context, tree, message string, parents ...string) (string, error) {
 	args := []string{"commit-tree", tree}
-	if parent != "" {
+	for _, parent := range parents {
 		args = append(args, "-p", parent)
 	}
 	if c.signs {

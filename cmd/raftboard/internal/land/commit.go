@@ -3,20 +3,23 @@ package land
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
+
+	"raftboard/internal/worker/landnote"
 )
 
-const itemTrailer, generationTrailer = "Raftboard-Item", "Raftboard-Generation"
-
-var generationLine = regexp.MustCompile(`(?m)^` + generationTrailer + `: \d+$`) // constant: that trailer in a message
+// draft is what goes into the commit.
+type draft struct {
+	base     string
+	messages []string // of the command's own commits
+	work     []change
+}
 
 // commit makes one commit of all that the command has left, and none if that is nothing. The command's own commits do not
 // land, because no check has seen them, and because they may hold conflict markers or the hosts' settings.
@@ -25,85 +28,140 @@ func (a *attempt) commit(ctx context.Context) error {
 	if !exists(filepath.Join(t.Dir, ".git")) {
 		return errors.New("the command has removed its work tree, or the file .git in it")
 	}
-	if err := t.reclaim(); err != nil {
-		return err
-	}
-	base, messages, err := a.rewind(ctx)
-	if err != nil {
-		return err
-	}
-	work, err := t.stage(ctx, base)
+	pending, _ := os.ReadFile(t.own("MERGE_HEAD")) // it is seldom there
+	merging := slices.DeleteFunc(strings.Fields(string(pending)), func(word string) bool { return !landnote.IsCommit(word) })
+	var d draft
+	err := a.persist(ctx, func(ctx context.Context) error { return a.rewind(ctx, &d, merging) })
 	if err == nil {
-		err = a.checkSubmodules(ctx, work)
+		err = a.persist(ctx, func(ctx context.Context) error { return a.collect(ctx, &d) })
 	}
-	if len(t.leftOut) > 0 {
-		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
-	}
-	if err == nil { // without the list of changes, it would write over them
-		err = t.findStranded(ctx, work)
-	}
-	if err != nil {
+	if err != nil || len(d.work)+len(t.Merged) == 0 {
 		return err
 	}
-	if len(work) == 0 && slices.ContainsFunc(t.leftOut, t.wasIgnored) {
-		return errors.New("the command's only changes are in another work tree, or among the ignored files of the setup: " + someOf(t.leftOut))
+	if err = a.persist(ctx, func(ctx context.Context) error { return a.commitDraft(ctx, d) }); err == nil {
+		a.warn(ctx, t.writeRecord()) // without it, a sweep saves the files
+	} else if !is[uncommitted](err) {
+		err = mendable{err}
 	}
-	if len(work) == 0 {
-		return nil
-	}
-	if err = t.checkMarkers(ctx, base); err == nil {
-		t.Commit, err = t.commitWithHooks(ctx, base, message(a.Mask(cmp.Or(messages, titleOf(a.Input))), a.id), work)
-		t.Refused = statusOf(err) == 1 || t.Refused && err != nil
-	}
-	if err != nil {
-		return mendable{err}
-	}
-	return t.writeRecord()
+	return err
 }
 
-func (t *tree) commitWithHooks(ctx context.Context, base, message string, work []change) (string, error) {
+// collect stages the work, and refuses it if a part of it would be missing from the branch.
+func (a *attempt) collect(ctx context.Context, d *draft) (err error) {
+	t := a.tree
+	if d.work, err = t.stage(ctx, d.base); err != nil {
+		return err
+	}
+	if t.leftOut = without(t.leftOut, nil); len(t.leftOut) > 0 {
+		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
+	}
+	ignored, err := t.newIgnored(ctx)
+	if len(ignored) > 0 {
+		a.note.Ignored = briefly(ignored)
+		a.log("Git ignores these new files, so they do not land: %s", someOf(ignored))
+	}
+	if err = cmp.Or(err, a.keepEarlierMerge(ctx), a.checkSubmodules(ctx, d.work)); err == nil {
+		err = t.findStranded(ctx, d.work)
+	}
+	if err == nil && len(d.work) == 0 && slices.ContainsFunc(t.leftOut, t.wasIgnored) {
+		return errors.New("the command's only changes are in another work tree, or among the ignored files of the setup: " + someOf(t.leftOut))
+	}
+	return err
+}
+
+// commitDraft prefers the command's messages, then that of the earlier work, and then the worker's own.
+func (a *attempt) commitDraft(ctx context.Context, d draft) error {
+	t, q := a.tree, a.tree.git.inquire(ctx)
+	marked, err := t.markedFiles(ctx, d.base, d.work)
+	if a.commandsMessage = len(d.messages) > 0; !a.commandsMessage && a.note.From != nil {
+		if text := q.messageOf(a.note.From.Commit); generationLine.MatchString(text) {
+			d.messages = []string{text}
+		}
+	}
+	if err = cmp.Or(err, q.err); err != nil || len(marked) > 0 {
+		return cmp.Or(err, errors.New("conflict markers are left in "+someOf(marked)))
+	}
+	if len(d.messages) > 0 {
+		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, d.messages...))
+	}
+	if len(d.messages) == 0 || is[messageRefused](err) && (!a.commandsMessage || a.CommitMessage != "") {
+		own := fillTemplate(a.CommitMessage, a.id.Key, a.Mask(titleOf(a.Input)))
+		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
+		if a.commandsMessage = false; is[messageRefused](err) {
+			if alone, untried := a.refusesMessageAlone(ctx, d.base); untried != nil {
+				return untried
+			} else if alone {
+				t.Refused = false
+				return uncommitted{err}
+			}
+		}
+	}
+	t.Refused = is[mendable](err) || is[messageRefused](err) || t.Refused && err != nil
+	return err
+}
+
+// commitWithHooks returns a mendable if the pre-commit hook refuses, and a messageRefused if a later one does.
+func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (string, error) {
 	commit := func() error {
-		return t.git.reading(message).do(ctx, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")
+		_ = os.Remove(t.own(messageFile)) // it may be missing
+		if err := cmp.Or(t.git.do(ctx, "update-ref", "--no-deref", "HEAD", d.base), t.beginMerge()); err != nil {
+			return err
+		}
+		switch err := t.git.reading(message).do(ctx, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-"); {
+		case statusOf(err) != 1:
+			return err
+		case exists(t.own(messageFile)):
+			return messageRefused{err}
+		default:
+			return mendable{err}
+		}
 	}
 	err := commit()
-	if err != nil { // a hook that formats files fails once
-		if formatted, unstaged := t.stage(ctx, base); unstaged == nil && !slices.Equal(formatted, work) {
+	if is[mendable](err) { // a hook that formats files fails once
+		if formatted, unstaged := t.stage(ctx, d.base); unstaged != nil {
+			t.Refused, err = true, unstaged
+		} else if !slices.Equal(formatted, d.work) {
 			err = commit()
 		}
 	}
 	if err != nil {
 		return "", err
 	}
-	_, added, err := t.unstageForeign(ctx, base) // a hook may add files
-	switch {
-	case err != nil:
-		return "", err
-	case added || t.git.commitOf(ctx, "HEAD^") != base:
-		return t.commitIndex(ctx, base, message)
+	q := t.git.inquire(ctx)
+	var added bool
+	_, added, q.err = t.unstageForeign(ctx, d.base) // a hook may add files
+	if moved := q.commitOf("HEAD^") != d.base; q.err == nil && (added || moved) {
+		return t.commitIndex(ctx, d.base, message)
 	}
-	return t.git.run(ctx, "rev-parse", "HEAD")
+	head := q.commitOf("HEAD")
+	return head, q.err
 }
 
-// checkMarkers refuses an index in which a file has more conflict markers than it had.
-func (t *tree) checkMarkers(ctx context.Context, base string) error {
-	marked, err := t.markedFiles(ctx, base)
-	if len(marked) > 0 {
-		return errors.New("conflict markers are left in " + someOf(marked))
-	}
-	return err
-}
+// messageFile is written once the pre-commit hook has passed.
+const messageFile = "COMMIT_EDITMSG"
 
-func (t *tree) markedFiles(ctx context.Context, base string) (marked []string, err error) {
-	suspects, err := t.git.paths(ctx, "diff-index", "--cached", "-z", "--name-only", "--find-renames", "--text", "--diff-filter=d", "-G^(<{7}|>{7})", base, "--")
-	for _, name := range suspects {
-		attribute := t.git.value(ctx, "check-attr", "conflict-marker-size", "--", name)
+// markedFiles lists the staged files that have more conflict markers than they had.
+func (t *tree) markedFiles(ctx context.Context, base string, work []change) (marked []string, err error) {
+	q := t.git.inquire(ctx)
+	for _, name := range q.fields("diff-index", "--cached", "-z", "--name-only", "--find-renames", "--text", "--diff-filter=d", "-G^(<{7}|>{7})", base, "--") {
+		attribute := q.run("check-attr", "conflict-marker-size", "--", name)
 		size, _ := strconv.Atoi(attribute[strings.LastIndex(attribute, " ")+1:])
-		now, unread := t.git.run(ctx, "cat-file", "blob", ":0:"+name)
-		if err = cmp.Or(err, unread); countMarkers(now, size) > countMarkers(t.git.value(ctx, "cat-file", "blob", base+":"+name), size) {
+		had := 0
+		for _, parent := range append([]string{base}, t.Merged...) {
+			if object := q.objectOf(parent + ":" + name); object != "" {
+				had = max(had, countMarkers(q.run("cat-file", "-p", object), size))
+			}
+		}
+		if countMarkers(q.run("cat-file", "blob", ":0:"+name), size) > had {
 			marked = append(marked, name)
 		}
 	}
-	return marked, err
+	for _, c := range work {
+		if t.isMergedPointer(c.path) {
+			marked = append(marked, c.path)
+		}
+	}
+	return without(marked, nil), q.err
 }
 
 // countMarkers leaves out the line of equals signs, which also underlines headings.
@@ -123,11 +181,11 @@ const showChanges = "git add --intent-to-add . && git diff HEAD"
 func (a *attempt) checkSubmodules(ctx context.Context, work []change) error {
 	t := a.tree
 	for _, c := range work {
-		inside := t.git
-		inside.dir = filepath.Join(t.Dir, c.path)
-		if commit, is := c.submoduleCommit(); is && (!t.hasSubmodules() || inside.value(ctx, "for-each-ref", "--contains", commit, "refs/remotes", "refs/tags") == "") {
-			a.log("%s", inside.value(ctx, "log", "--patch", "--max-count=20", commit, "--not", "--remotes"))
-			return fmt.Errorf("%s is a repository of its own, and no submodule's remote has its commit %s; the log has the patch", c.path, short(commit))
+		inside := t.git.inquire(ctx)
+		inside.git.dir = filepath.Join(t.Dir, c.path)
+		if commit, is := c.submoduleCommit(); is && (!t.hasSubmodules() || inside.run("for-each-ref", "--contains", commit, "refs/remotes", "refs/tags") == "") {
+			a.log("%s", inside.run("log", "--patch", "--max-count=20", commit, "--not", "--remotes"))
+			return errors.Join(fmt.Errorf("%s is a repository of its own, and no submodule's remote has its commit %s; the log has the patch", c.path, short(commit)), inside.err)
 		}
 	}
 	changes, err := t.inSubmodules(ctx, showChanges)
@@ -136,39 +194,4 @@ func (a *attempt) checkSubmodules(ctx context.Context, work []change) error {
 		return errors.New("changes inside a submodule cannot land; the log has the patch")
 	}
 	return err
-}
-
-// titleOf is the first line of an item's text.
-func titleOf(input []byte) string {
-	var text string
-	var fields struct{ Title, Summary, Task string }
-	if json.Unmarshal(input, &text) != nil {
-		_ = json.Unmarshal(input, &fields) // other values have no title
-	}
-	line, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(text, fields.Title, fields.Summary, fields.Task)), "\n")
-	return line
-}
-
-// message keeps the text from passing for the trailers of another item.
-func message(text string, id attemptID) string {
-	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
-		return strings.Contains(strings.ToLower(line), strings.ToLower(itemTrailer)) || strings.HasPrefix(line, generationTrailer)
-	})
-	text = strings.TrimSpace(strings.Map(func(c rune) rune {
-		if unicode.IsControl(c) && c != '\n' && c != '\t' {
-			return ' '
-		}
-		return c
-	}, strings.Join(lines, "\n")))
-	if len(lines) == 1 {
-		text = cut(text, 72)
-	}
-	return fmt.Sprintf("%s\n\n%s: %s\n%s: %d\n", cmp.Or(text, "Complete "+id.Key), itemTrailer, id.Key, generationTrailer, id.Generation)
-}
-
-func cut(text string, characters int) string {
-	if all := []rune(text); len(all) > characters {
-		return string(all[:characters-1]) + "…"
-	}
-	return text
 }

@@ -1,9 +1,13 @@
 package land
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/worker/landnote"
@@ -12,7 +16,7 @@ import (
 
 // earlierWork is the saved work that this attempt goes on with, or nil.
 func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
-	if len(item.GetReview().GetNotes()) == 0 {
+	if len(item.GetReview().GetNotes()) == 0 || item.Review.Notes[0].Generation <= item.Review.CancelledAfter {
 		return nil
 	}
 	last := attemptID{a.id.Key, item.Review.Notes[0].Generation}
@@ -23,18 +27,18 @@ func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 		}
 	}
 	note := last.noteIn(item.Review)
-	work := note.From
-	if ending := last.ending(item.Lease); note.Next != nil && (ending == boardpb.EndedBy_ENDED_BY_FAILED || ending == boardpb.EndedBy_ENDED_BY_RELEASED) {
-		work = note.Next
-	}
+	work := cmp.Or(note.Next, note.From)
 	if work == nil || note.Branch != a.Name || !landnote.IsCommit(work.Commit) {
 		return nil
 	}
 	if kind, id := parseAttemptRef(work.Ref); kind != workRefs || id.Key != a.id.Key {
 		return nil
 	}
-	if work.FinishedFor != a.taskHash() || item.Review.Offer == nil {
-		work.FinishedFor = ""
+	if work.FinishedFor != a.taskHash()+work.Form || item.Review.Offer == nil {
+		work.FinishedFor, work.Ignored = "", nil
+	}
+	if ending := last.ending(item.Lease); ending == boardpb.EndedBy_ENDED_BY_EXPIRED || ending == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED {
+		work.Deaths++
 	}
 	return work
 }
@@ -51,30 +55,93 @@ func (a *attempt) taskHash() string {
 // fetchEarlier goes by the ref, so that a note cannot name a commit which no worker has saved.
 func (a *attempt) fetchEarlier(ctx context.Context) error {
 	work := a.note.From
-	if work == nil || a.clone.commitOf(ctx, work.Ref) == work.Commit {
+	if work == nil {
 		return nil
+	}
+	if here, err := a.clone.commitOf(ctx, work.Ref); err != nil || here == work.Commit {
+		return err
 	}
 	found, err := a.clone.remoteRefs(ctx, work.Ref)
 	switch {
 	case err != nil:
 		return err
 	case found[""] == work.Commit:
-		return a.clone.fetch(ctx, work.Ref+":"+work.Ref)
+		return a.clone.fetch(ctx, "+"+work.Ref+":"+work.Ref)
+	case work.FinishedFor != "" && work.Unpushed:
+		return unusableWork{errors.New("its finished work has not been pushed, so it waits for a worker in the clone that has it")}
 	}
 	a.log("%s does not have the earlier work %s, so this attempt starts from the tip", a.clone.remoteName(), work.Ref)
 	a.note.From = nil
 	return nil
 }
 
+// unusableWork says why this attempt cannot go on with the earlier work. A later one may be able to.
+type unusableWork struct{ error }
+
+// awaitEarlier postpones the item. After about ten minutes it gives up on the earlier work, or no attempt could ever start.
+func (a *attempt) awaitEarlier(ctx context.Context, problem error) error {
+	const mostTries = 12
+	work := a.note.From
+	work.Unusable++
+	delay := pause(work.Unusable, 2*time.Minute)
+	once, unknown := a.runsOnlyOnce(ctx)
+	if work.Unusable >= mostTries && unknown == nil {
+		a.note.From, delay, problem = nil, time.Second, fmt.Errorf("the next attempt starts without the work in %s: %w", work.Ref, problem)
+	}
+	if a.tell(ctx, landnote.HeldUp, problem); a.note.From == nil && once && work.FinishedFor != "" { // its command has had its one run
+		return problem
+	}
+	return client.RetryAfter(delay, fmt.Errorf("%w: %w", ErrCannotStart, problem))
+}
+
+// takeOver makes ready to land what an earlier attempt has finished. That needs no second ref.
+func (a *attempt) takeOver(ctx context.Context, work *landnote.Work, offer *boardpb.Offer) error {
+	err := a.tree.checkOut(ctx)
+	if err == nil && work.Commit != "" {
+		err = a.tree.adoptMerged(ctx, work.Commit)
+	}
+	if err != nil {
+		return a.putOff(ctx, err)
+	}
+	a.tree.Commit, a.tree.Ref = work.Commit, work.Ref
+	return a.adoptOffer(ctx, work, offer)
+}
+
+func (a *attempt) adoptOffer(ctx context.Context, work *landnote.Work, offer *boardpb.Offer) error {
+	a.log("the work of an earlier attempt only has to land, so the command does not run again")
+	a.note.Ignored = briefly(work.Ignored)
+	a.accept(offer, a.Worker)
+	a.note.Stage = landnote.Working
+	return a.resumeReview(ctx, work)
+}
+
+// commitEarlier is takeOver for work that still has to pass the commit hooks.
+func (a *attempt) commitEarlier(ctx context.Context, offer *boardpb.Offer) (err error) {
+	if a.tree.Start, err = a.clone.commitOf(ctx, a.note.From.Commit+"^"); err == nil { // there it has no conflict
+		_, err = a.prepare(ctx)
+	}
+	if err != nil {
+		return a.putOff(ctx, err)
+	}
+	if err = a.adoptOffer(ctx, a.note.From, offer); err != nil {
+		return err
+	}
+	a.tree.InUse = true
+	return a.commit(ctx)
+}
+
 // rules tells an agent how its work lands.
 func (a *attempt) rules(conflicts []string) string {
 	text := "Your working directory is a Git work tree of your own, which has the changes of the items that were done when you began. Change files only there. " +
-		"After you complete the item and end your turn, the worker commits what you left and merges it. Do not push, stash or switch branches.\n"
+		"After you complete the item and end your turn, the worker commits what you left, except files that Git ignores, and merges it. Do not push, stash or switch branches.\n"
 	if a.Check != "" {
 		text += "Your changes are merged only if this command passes: " + a.Mask(a.Check) + "\n"
 	}
 	if a.note.From != nil {
 		text += "The files already have the work of an earlier attempt, which `git diff HEAD` shows. Go on from it, and mend what made it fail.\n"
+	}
+	if len(a.tree.Merged) > 0 {
+		text += "That work includes a merge, which the worker will record as one. Do not merge again.\n"
 	}
 	if len(conflicts) > 0 {
 		text += fmt.Sprintf("That work conflicts with newer changes in these files. Keep the intent of both sides, and leave no conflict markers. "+

@@ -1,10 +1,12 @@
 package land
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 type view struct {
 	tip      tip
 	head     string            // of the branch; "" if the remote has none
-	refs     map[string]string // the start and landing refs, without their prefix
+	refs     map[string]string // the start, landing and check refs, without their prefix
 	holdsTip bool
 }
 
@@ -51,7 +53,7 @@ func (b *Branch) look(ctx context.Context) (view, error) {
 	// A remote does not list its refs at one instant, and a shallow clone may not see how two commits are related.
 	if isStop(seen.err) && exists(filepath.Join(b.clone.shared, "shallow")) {
 		if seen.view, seen.err = b.lookOnce(ctx, "--deepen=256"); isStop(seen.err) {
-			seen.view, seen.err = b.lookOnce(ctx, "--depth=2147483647") // as --unshallow, but no error if it is complete by now
+			seen.view, seen.err = b.lookOnce(ctx, wholeHistory)
 		}
 	} else if isStop(seen.err) {
 		seen.view, seen.err = b.lookOnce(ctx)
@@ -62,10 +64,9 @@ func (b *Branch) look(ctx context.Context) (view, error) {
 	return seen.view, seen.err
 }
 
-func isStop(err error) bool {
-	_, is := errors.AsType[*StoppedError](err)
-	return is
-}
+const wholeHistory = "--depth=2147483647" // as --unshallow, but no error if the clone is complete by now
+
+func isStop(err error) bool { return is[*StoppedError](err) }
 
 func (b *Branch) lookOnce(ctx context.Context, fetchOptions ...string) (v view, err error) {
 	t, err := b.readTip(ctx)
@@ -95,7 +96,7 @@ func mirror(home string) string { return "refs/raftboard-seen/" + filepath.Base(
 // fetchView returns a view without a tip.
 func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err error) {
 	here := mirror(b.home)
-	for _, kind := range []string{startRefs, landingRefs} {
+	for _, kind := range []string{startRefs, landingRefs, checkRefs} {
 		options = append(options, "+"+b.refs()+kind+"*:"+here+kind+"*")
 	}
 	// With a star, a branch that does not exist is no error.
@@ -103,8 +104,10 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 		return v, fmt.Errorf("cannot fetch from %s: %w", b.clone.remoteName(), err)
 	}
 	v.refs, err = b.clone.localRefs(ctx, here)
-	if v.head = v.refs["head"]; b.clone.remote == "" && v.head != b.onBranch.Load() && isTree(b.checkedOutIn(ctx)) {
-		return v, errCheckedOut // its commits there are no person's
+	if v.head = v.refs["head"]; err == nil && b.clone.remote == "" && v.head != b.onBranch.Load() {
+		if dir, err := b.checkedOutIn(ctx); err != nil || isTree(dir) {
+			return v, cmp.Or(err, errCheckedOut) // its commits there are no person's
+		}
 	}
 	return v, err
 }
@@ -112,11 +115,14 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 var errCheckedOut = errors.New("a command has checked out the branch itself, so landing waits until it ends")
 
 // checkedOutIn is the work tree that has the clone's own branch of that name, or "".
-func (b *Branch) checkedOutIn(ctx context.Context) string {
-	return b.clone.value(ctx, "for-each-ref", "--format=%(worktreepath)", b.head())
+func (b *Branch) checkedOutIn(ctx context.Context) (string, error) {
+	return b.clone.run(ctx, "for-each-ref", "--format=%(worktreepath)", b.head())
 }
 
-const otherRepository = "its tip on the board belongs to another repository"
+const (
+	otherRepository = "its tip on the board belongs to another repository"
+	wasRestored     = "the board was restored or forked, so its items may not match the branch; a fork should use another one"
+)
 
 // judge returns a *StoppedError unless workers may follow the tip.
 func (b *Branch) judge(ctx context.Context, v view) error {
@@ -127,7 +133,7 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 	case t.Commit == "":
 		return b.stop(v, "the board has no valid tip for it")
 	case t.Incarnation != b.Board.Incarnation():
-		return b.stop(v, "the board was restored or forked, so its items may not match the branch; a fork should use another one")
+		return b.stop(v, wasRestored)
 	case v.refs[startRefs+t.Start] == "":
 		return b.stop(v, otherRepository)
 	case v.head == "":
@@ -171,7 +177,10 @@ func (b *Branch) stop(v view, cause string) *StoppedError {
 	if v.head == "" {
 		next = "To begin the branch again at a clone's HEAD, run this there: "
 	}
-	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next + b.ResumeHint, id: string(v.tip.stored) + v.head}
+	if next += b.ResumeHint; cause == wasRestored {
+		next = "If the branch has items that the board would run again, add --mark-done to the following command. " + next
+	}
+	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next, id: string(v.tip.stored) + v.head}
 }
 
 // catchUp returns a view in which the branch contains the tip.
@@ -207,11 +216,15 @@ func (b *Branch) explainRefusal(v view, refused error) error {
 	return stop
 }
 
-// publish fast-forwards the branch to a commit that contains both from and the tip, and deletes the landing ref in the same
-// step. It forces nothing: the two conditions only keep it from putting back what a person has taken off the branch.
-func (b *Branch) publish(ctx context.Context, from, commit string, t tip) error {
+// publish fast-forwards the branch to a commit that contains both from and the tip, and deletes the landing ref and any needless ones in
+// the same step. It forces nothing: the two conditions only keep it from putting back what a person has taken off the branch.
+func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needless ...string) error {
 	move := []string{"--force-with-lease=" + b.head() + ":" + from, commit + ":" + b.head()}
-	rejected, err := b.clone.pushFrom(ctx, b.clone.git, append(move, "--no-verify", "--atomic", "--force-with-lease="+t.Ref+":"+t.Commit, ":"+t.Ref)...)
+	all := slices.Concat(move, []string{"--no-verify", "--atomic", "--force-with-lease=" + t.Ref + ":" + t.Commit, ":" + t.Ref})
+	for _, ref := range needless {
+		all = append(all, ":"+ref)
+	}
+	rejected, err := b.clone.pushFrom(ctx, b.clone.git, all...)
 	if statusOf(err) > 0 && (strings.Contains(err.Error(), "--atomic") || forbiddenPush.MatchString(rejected[t.Ref])) { // not every server takes atomic pushes, or deletions
 		if err = b.clone.moveRefs(ctx, move...); err == nil {
 			concurrent.Notify(b.sweepNow)

@@ -74,19 +74,17 @@ func (g git) do(ctx context.Context, args ...string) error {
 	return err
 }
 
-// value is for commands that fail if there is no answer.
-func (g git) value(ctx context.Context, args ...string) string {
-	if out, err := g.run(ctx, args...); err == nil {
-		return out
-	}
-	return ""
-}
-
 // paths runs a command that ends each of its fields with a NUL.
 func (g git) paths(ctx context.Context, args ...string) ([]string, error) {
 	out, err := g.run(ctx, args...)
-	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
+	return splitAtNUL(out), err
 }
+
+func splitAtNUL(out string) []string {
+	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 })
+}
+
+var errNoProgress = errors.New("made no progress")
 
 func (g git) runOnce(ctx context.Context, args []string) (string, error) {
 	if ctx.Err() != nil {
@@ -107,7 +105,7 @@ func (g git) runOnce(ctx context.Context, args []string) (string, error) {
 	defer stop(nil)
 	stderr := &messages{}
 	if g.silence > 0 {
-		timer := time.AfterFunc(g.silence, func() { stop(fmt.Errorf("git %s made no progress for %v", args[0], g.silence)) })
+		timer := time.AfterFunc(g.silence, func() { stop(fmt.Errorf("git %s %w for %v", args[0], errNoProgress, g.silence)) })
 		defer timer.Stop()
 		stderr.heard = func() { timer.Reset(g.silence) }
 	}
@@ -169,23 +167,6 @@ func (m *messages) String() string {
 		}
 	}
 	return strings.ToValidUTF8(urlPassword.ReplaceAllString(strings.Join(lines, " | "), "://"), "?")
-}
-
-// commitOf returns "" if the repository has no such commit.
-func (g git) commitOf(ctx context.Context, name string) string {
-	return g.value(ctx, "rev-parse", "--quiet", "--verify", name+"^{commit}")
-}
-
-// contains tells whether a commit is in the history of another. One that the repository lacks is in none.
-func (g git) contains(ctx context.Context, history, commit string) (bool, error) {
-	if history == commit {
-		return true, nil
-	}
-	err := g.do(ctx, "merge-base", "--is-ancestor", commit, history)
-	if status := statusOf(err); status == 1 || status == 128 {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // localRefs lists the commits of the refs below a prefix, by the rest of their names.

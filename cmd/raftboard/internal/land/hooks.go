@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
@@ -17,23 +19,65 @@ func (c *clone) hasHook(name string) bool {
 
 func (c *clone) hasPushHook() bool { return c.remote != "" && c.hasHook("pre-push") }
 
-// inScratchTree gives a hook a tree that is set up, outside any attempt. It must neither judge nor change the user's checkout.
-func (b *Branch) inScratchTree(ctx context.Context, commit string, run func(*attempt) error) error {
-	a := &attempt{Branch: b, Task: Task{Env: b.clone.environment(b.OwnEnv), Log: job.Log{Mask: b.Mask}}}
+// inScratchTree is for what must neither judge nor change the user's checkout, or the tree of an attempt.
+func (b *Branch) inScratchTree(ctx context.Context, commit string, env []string, run func(*attempt) error) error {
+	a := &attempt{Branch: b, Task: Task{Env: b.clone.environment(env), Log: job.Log{Mask: b.Mask}}}
 	a.tree = b.newTree(attemptID{}, commit, a.Env)
 	defer func() { b.warn(ctx, a.tree.remove()) }()
-	if err := a.prepareForHook(ctx); err != nil {
+	if err := a.tree.checkOut(ctx); err != nil {
 		return err
 	}
 	return run(a)
 }
 
-func (a *attempt) prepareForHook(ctx context.Context) error {
-	if err := a.tree.checkOut(ctx); err != nil {
-		return err
+// prepareForHook gives a hook the files of a commit, which it may test.
+func (a *attempt) prepareForHook(ctx context.Context, commit string) error {
+	err := a.tree.reset(ctx, commit)
+	if err == nil && !a.tree.isSetUp {
+		a.warn(ctx, errors.Join(a.tree.updateSubmodules(ctx), a.setUp(ctx))) // the hook may do without them
 	}
-	a.warn(ctx, errors.Join(a.tree.updateSubmodules(ctx), a.setUp(ctx))) // the hook may do without them
-	return nil
+	return err
+}
+
+// tryHook runs a hook on a commit without any work, and returns how the hook has failed.
+func (b *Branch) tryHook(ctx context.Context, commit string, env []string, name, argument string) (refusal, err error) {
+	err = b.inScratchTree(ctx, commit, env, func(a *attempt) error {
+		err := a.prepareForHook(ctx, commit)
+		if err == nil {
+			a.Env = append(a.Env, "RAFTBOARD_HOOK="+filepath.Join(b.clone.hooks, name), "RAFTBOARD_HOOK_FILE="+argument)
+			refusal = a.shell(ctx, name+" hook", `cd "$(git rev-parse --show-toplevel)" && "$RAFTBOARD_HOOK" ${RAFTBOARD_HOOK_FILE:+"$RAFTBOARD_HOOK_FILE"}`)
+		}
+		return err
+	})
+	return refusal, err
+}
+
+// refusesMessageAlone tells whether the hooks refuse the last message without the work too. They may look at both.
+func (a *attempt) refusesMessageAlone(ctx context.Context, base string) (bool, error) {
+	for _, name := range []string{"commit-msg", "prepare-commit-msg"} {
+		if a.clone.hasHook(name) {
+			if refusal, err := a.tryHook(ctx, base, a.Env, name, a.tree.own(messageFile)); refusal != nil || err != nil {
+				return true, err
+			}
+		}
+	}
+	return false, nil
+}
+
+// findMissingTools says what the repository relies on and this clone lacks. Git would go on without a word.
+func (t *tree) findMissingTools(ctx context.Context) error {
+	q := t.clone.inquire(ctx)
+	q.git.dir = t.Dir
+	if !t.clone.hasLFS && q.run("ls-files", ":(attr:filter=lfs)") != "" {
+		return errors.New("this repository uses Git LFS, which this machine lacks, so commands see pointers and large files land in Git itself; " +
+			"run git lfs install, and start the worker again")
+	}
+	installed := &clone{hooks: q.run("rev-parse", "--path-format=absolute", "--git-path", "hooks")}
+	if q.err == nil && installed.hasHook("pre-commit") && !t.clone.hasHook("pre-commit") {
+		return errors.New("the work trees have Git hooks that your checkout lacks, and only yours run; install them in " + t.clone.dir +
+			", as with npm install, and start the worker again")
+	}
+	return q.err
 }
 
 // pushCommit is pushFrom for a commit that has no work tree.
@@ -41,8 +85,10 @@ func (b *Branch) pushCommit(ctx context.Context, commit string, args ...string) 
 	if !b.clone.hasPushHook() {
 		return b.clone.pushFrom(ctx, b.clone.git, args...)
 	}
-	err = b.inScratchTree(ctx, commit, func(a *attempt) (err error) {
-		rejected, err = b.clone.pushFrom(ctx, a.tree.git, args...)
+	err = b.inScratchTree(ctx, commit, b.OwnEnv, func(a *attempt) (err error) {
+		if err = a.prepareForHook(ctx, commit); err == nil {
+			rejected, err = b.clone.pushFrom(ctx, a.tree.git, args...)
+		}
 		return err
 	})
 	return rejected, err
@@ -54,13 +100,38 @@ func (b *Branch) checkCommitHook(ctx context.Context, commit string) error {
 	if !b.clone.hasHook("pre-commit") {
 		return nil
 	}
-	return b.inScratchTree(ctx, commit, func(a *attempt) error {
-		a.Env = append(a.Env, "RAFTBOARD_HOOK="+filepath.Join(b.clone.hooks, "pre-commit"))
-		err := a.shell(ctx, "pre-commit hook", `cd "$(git rev-parse --show-toplevel)" && "$RAFTBOARD_HOOK"`)
-		const notFound = 127
-		if exit, is := errors.AsType[*job.ExitError](err); is && exit.Status == notFound {
-			return exitcode.Usagef("install what it needs, on this machine or with --setup", "in a new work tree, %v", err)
-		}
-		return nil
-	})
+	refusal, err := b.tryHook(ctx, commit, b.OwnEnv, "pre-commit", "")
+	const notFound = 127
+	if exit, is := errors.AsType[*job.ExitError](refusal); is && exit.Status == notFound {
+		return exitcode.Usagef("install what it needs, on this machine or with --setup", "in a new work tree, %v", refusal)
+	}
+	return err
+}
+
+// sideHooks are the pre-push hooks of work that waits for the line. They may run the same tests as the check, on the same port.
+// They do not wait for a check as a rule, because finished work has to leave the machine before its worker dies.
+type sideHooks struct {
+	gate         sync.RWMutex
+	begun, ended atomic.Int64
+}
+
+func (h *sideHooks) run(push func() error) error {
+	h.gate.RLock()
+	defer h.gate.RUnlock()
+	h.begun.Add(1)
+	defer h.ended.Add(1)
+	return push()
+}
+
+// undisturbed repeats a step in the line that has failed beside such a hook, and keeps them waiting meanwhile.
+func (a *attempt) undisturbed(ctx context.Context, step func() error) error {
+	before := a.sideHooks.ended.Load()
+	err := step()
+	if err == nil || ctx.Err() != nil || a.ParallelChecks > 1 || a.sideHooks.begun.Load() == before || !a.clone.hasPushHook() {
+		return err
+	}
+	a.log("the pre-push hook of another item ran at the same time, so this runs again alone")
+	a.sideHooks.gate.Lock()
+	defer a.sideHooks.gate.Unlock()
+	return step()
 }

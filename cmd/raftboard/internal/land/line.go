@@ -4,55 +4,57 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
 	"raftboard/internal/worker/landnote"
 )
 
-// The worker looks into these two failures after it has left the line.
-type (
-	checkFailed struct {
-		error
-		base string
-	}
-	pushFailed struct{ error }
-)
+// candidate is the work on top of a commit.
+type candidate struct {
+	base    string
+	commit  string // "" if base has all of the work already, or conflicts with it
+	failure error  // nil if it has passed the check
+}
+
+func (c candidate) movesTip() bool { return c.commit != "" && c.failure == nil }
 
 // land takes the committed work to the branch, and waits through what is not the item's fault.
 func (a *attempt) land(ctx context.Context) error {
 	if a.tree.Commit == "" {
 		return a.complete(ctx, "")
 	}
-	if err := a.describe(ctx, &a.note, a.tree.Commit); err != nil {
-		return err
-	}
-	a.tell(ctx, landnote.Waiting, nil)
 	for n := 0; ; n++ {
-		err := a.inLine(ctx)
-		if failed, is := errors.AsType[checkFailed](err); is && ctx.Err() == nil {
-			return a.blameCheck(ctx, failed)
-		}
-		if _, is := errors.AsType[pushFailed](err); is {
-			if err = a.blamePush(ctx, err); err == nil {
+		err := a.tryToLand(ctx)
+		if failed, is := errors.AsType[pushFailed](err); is {
+			if err = a.blamePush(ctx, failed); err == nil {
 				continue
 			}
 		}
-		switch _, itemsFault := errors.AsType[mendable](err); {
+		if met, is := errors.AsType[conflict](err); is {
+			err = a.blameConflict(ctx, met)
+		}
+		switch {
 		case err != nil && ctx.Err() != nil:
 			return context.Cause(ctx)
-		case err == nil || itemsFault || isFinal(err):
+		case err == nil || is[mendable](err) || is[uncommitted](err) || isFinal(err):
 			return err
-		case errors.Is(err, errTipMoved):
+		case is[landsLater](err):
+			return a.handOver(ctx, err)
+		case is[waitsForTurn](err):
+			a.note.Next.TakesTurn = true
+			return client.RetryAfter(time.Second, err)
+		case errors.Is(err, errTipMoved) || errors.Is(err, errOutOfLine):
+			a.tell(ctx, landnote.Waiting, nil)
 			continue
 		}
-		if a.tell(ctx, landnote.HeldUp, err); !a.wait(ctx, n) {
+		if !a.waitThrough(ctx, n, err) {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
@@ -61,88 +63,110 @@ func (a *attempt) land(ctx context.Context) error {
 	}
 }
 
-// inLine waits for its turn, and tries once to land. The lock only saves checks: one that is lost does no harm.
-func (a *attempt) inLine(ctx context.Context) error {
+// tryToLand goes through the line once.
+func (a *attempt) tryToLand(ctx context.Context) (err error) {
 	if a.note.Stage == landnote.HeldUp { // a machine that is cut off from the remote must not hold up the others
-		if _, err := a.look(ctx); err != nil {
-			return err
-		}
+		_, err = a.look(ctx)
+	} else if a.turn != nil && !a.tree.InUse { // it has let others go first, and need not wait in line to meet their changes
+		err = a.applyTo(ctx, a.tree.Start)
 	}
-	lock, err := a.awaitTurn(ctx)
+	if err == nil && !a.secured {
+		err = a.secure(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	afterwards := context.WithoutCancel(ctx)
-	if lock != nil {
-		defer func() { _ = lock.Unlock(afterwards) }() // else it runs out
+	planted.Point("land.secured")
+	if a.lock, err = a.joinLine(ctx); err != nil {
+		return err
 	}
+	defer a.leaveLine(context.WithoutCancel(ctx))
 	planted.Point("land.locked")
 	v, err := a.checkOnNewest(ctx)
-	if err != nil {
+	switch c := a.candidate; {
+	case err != nil:
 		return err
-	}
-	if a.candidate == "" {
+	case c.failure != nil:
+		if a.candidate = (candidate{}); is[checkFailed](c.failure) {
+			return a.blameCheck(ctx, c)
+		}
+		return c.failure
+	case c.commit == "":
 		return a.complete(ctx, "")
 	}
 	planted.Point("land.checked")
-	next := v.tip
-	next.Commit, next.Ref = a.candidate, a.landingRef(a.candidate)
+	return a.moveTip(ctx, v.tip)
+}
+
+func (a *attempt) leaveLine(ctx context.Context) {
+	if a.note.Proposed, a.note.Aside = "", false; a.lock != nil {
+		_ = a.lock.Unlock(ctx) // else it runs out
+	}
+}
+
+// moveTip completes the item with its candidate, and brings the branch there.
+func (a *attempt) moveTip(ctx context.Context, old tip) error {
+	afterwards, c, next := context.WithoutCancel(ctx), a.candidate, old
+	next.Commit, next.Ref = c.commit, a.refs()+a.id.refOf(landingRefs, c.commit)
 	if planted.Bug("M63") { // the bug: push first
 		_ = a.clone.moveRefs(afterwards, next.Commit+":"+a.head())
 	}
-	if err := a.pushLanding(ctx, next.Commit); err != nil {
-		return pushFailed{err}
+	if err := a.undisturbed(ctx, func() error { return a.push(ctx, next.Commit, next.Ref) }); err != nil {
+		return pushFailed{err, c.commit, landingRefs}
 	}
 	planted.Point("land.pushed")
-	if err := a.complete(ctx, next.Commit, a.move(tipPointer, v.tip.stored, asJSON(next))); err != nil {
+	if err := a.complete(ctx, next.Commit, a.move(tipPointer, old.stored, asJSON(next))); err != nil {
 		concurrent.Notify(a.sweepNow)
 		return err
 	}
 	planted.Point("land.completed")
 	pushing, cancel := a.lastPush(ctx)
 	defer cancel()
-	if a.publish(pushing, a.checkedOn, next.Commit, next) != nil {
+	if a.publish(pushing, c.base, next.Commit, next, slices.Collect(maps.Keys(a.passingRefs))...) != nil {
 		_, err := a.catchUp(pushing)
 		a.warn(afterwards, err) // the item is done, and any worker tries again
+	} else if a.clone.do(pushing, "update-ref", "-d", a.ownRef()) == nil { // otherwise a sweep removes them
+		clear(a.passingRefs)
 	}
 	planted.Point("land.published")
 	return nil
 }
 
-// awaitTurn returns no lock if somebody has locked all paths. That keeps others off the files, and must not stop landing.
-func (a *attempt) awaitTurn(ctx context.Context) (*client.Lock, error) {
-	line := ".git/landing/" + a.Name
-	for opts := (client.LockOptions{Duration: a.Lease.Duration(), Literal: true}); ; opts.Wait = client.MaxWait {
-		lock, res, err := a.Lease.Loop().Lock(ctx, []string{line}, opts)
-		if lock != nil || err != nil || res.Field == boardpb.FieldDeadlock || len(res.Locks) > 0 && res.Locks[0].Path != line {
-			return lock, err
-		}
-	}
-}
-
-// checkOnNewest makes a candidate, and another if a person has pushed during the check. It does not do so for ever,
-// because people may push more often than a check ends.
+// checkOnNewest ends with a candidate whose base is on the branch. It makes another if a person has pushed during the
+// check, but not for ever, because people may push more often than a check ends.
 func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 	const mostChecks = 3
 	for checks := 0; ; checks++ {
+		if err := a.followUntilFirst(ctx); err != nil {
+			return view{}, err
+		}
 		v, err := a.catchUp(ctx)
-		if err != nil || v.head == a.checkedOn {
+		if err != nil {
 			return v, err
 		}
-		if checks >= mostChecks {
-			grew, _ := a.clone.contains(ctx, v.head, a.checkedOn)
-			if onTip, _ := a.clone.contains(ctx, a.checkedOn, v.tip.Commit); grew && onTip {
-				return v, a.applyTo(ctx, v.head) // after the completion, a conflict would stop all landing
-			}
+		if v.tip.Start != a.landingStart && a.hasPrerequisites {
+			return v, landsLater{errors.New("landing was resumed meanwhile, so the branch may have lost a prerequisite")}
+		}
+		if planted.Bug("M65") && a.candidate.movesTip() { // the bug: whoever has left the line has landed
+			a.candidate.base = v.head
+		}
+		switch c, q := a.candidate, a.clone.inquire(ctx); {
+		case c.base == "":
+		case c.base == v.head, !c.movesTip() && q.contains(v.head, c.base): // others may have passed one that stands aside
+			return v, nil
+		case checks >= mostChecks && q.contains(v.head, c.base) && q.contains(c.base, v.tip.Commit):
+			return v, a.applyTo(ctx, v.head) // after the completion, a conflict would stop all landing
+		case q.err != nil:
+			return v, q.err
 		}
 		a.sweepIfLeftOver(v)
-		if err = a.makeCandidate(ctx, v.head); err != nil || a.Check == "" {
+		if err = a.makeCandidate(ctx, v.head, v.tip.Commit); err != nil || a.Check == "" {
 			return v, err
 		}
 	}
 }
 
-// sweepIfLeftOver is for the holder of the line, who should see no landing refs.
+// sweepIfLeftOver is for the first in the line, who should see no landing refs.
 func (a *attempt) sweepIfLeftOver(v view) {
 	for name := range v.refs {
 		if strings.HasPrefix(name, landingRefs) {
@@ -151,34 +175,70 @@ func (a *attempt) sweepIfLeftOver(v view) {
 	}
 }
 
-// makeCandidate puts the work on base and checks it. There is no candidate if base has all of it already.
-func (a *attempt) makeCandidate(ctx context.Context, base string) error {
-	t, commit := a.tree, a.tree.Commit
-	if !t.InUse || t.git.commitOf(ctx, commit+"^") != base {
-		err := a.applyTo(ctx, base)
-		if err != nil {
-			return err
-		}
-		if commit, err = a.recommit(ctx, base); err != nil {
-			return err
+// makeCandidate puts the work on base and checks it. A failure stays with the candidate, because it counts only once base
+// has landed. There is no candidate if the attempt ceases to come right after the commit ahead.
+func (a *attempt) makeCandidate(ctx context.Context, base, ahead string) error {
+	if a.candidate, a.note.Proposed, a.note.Aside = (candidate{}), "", false; a.inTrain() {
+		a.tell(ctx, landnote.Waiting, nil)
+	}
+	commit, err := a.rebase(ctx, base)
+	if err == nil && commit != "" {
+		if err = a.respectTurns(ctx, commit); err == nil && a.Check != "" {
+			err = a.checkCommit(ctx, commit, base, ahead)
 		}
 	}
-	if err := a.describe(ctx, &a.note, commit); err != nil {
+	switch {
+	case errors.Is(err, errOutdated):
+		a.log("%v, so the check starts again", err)
+		a.note.Proposed = ""
+	case err == nil || is[conflict](err) || is[checkFailed](err) || is[pushFailed](err):
+		a.candidate = candidate{base, commit, err}
+		a.note.Aside = !a.candidate.movesTip()
+	default:
 		return err
 	}
-	if a.note.FilesChanged == 0 {
-		commit = ""
-	} else if a.Check != "" {
-		a.tell(ctx, landnote.Checking, nil)
-		if err := t.clean(ctx, commit); err != nil {
+	if a.inTrain() {
+		a.tell(ctx, landnote.Waiting, nil)
+	}
+	return nil
+}
+
+func (a *attempt) checkCommit(ctx context.Context, commit, base, ahead string) error {
+	if err := a.propose(ctx, commit); err != nil {
+		return pushFailed{err, commit, checkRefs}
+	}
+	a.tell(ctx, landnote.Checking, nil)
+	planted.Point("land.proposed")
+	return a.undisturbed(ctx, func() error {
+		if err := a.tree.clean(ctx, commit); err != nil {
 			return err
 		}
-		if err := a.check(ctx, "this work on "+short(base)); err != nil {
-			return checkFailed{err, base}
+		checking, stop := a.whileBehind(ctx, ahead)
+		defer stop()
+		return a.check(checking, "this work on "+short(base))
+	})
+}
+
+// rebase returns "" if base has all of the work already.
+func (a *attempt) rebase(ctx context.Context, base string) (string, error) {
+	t, commit, q := a.tree, a.tree.Commit, a.tree.git.inquire(ctx)
+	if !t.InUse || q.commitOf(commit+"^") != base {
+		text := generationLine.ReplaceAllString(q.messageOf(commit), fmt.Sprintf("%s: %d", generationTrailer, a.id.Generation))
+		if q.err == nil {
+			q.err = a.applyTo(ctx, base)
 		}
+		if q.err == nil {
+			commit, q.err = t.commitIndex(ctx, base, text+"\n")
+		}
+		q.run("update-ref", "--no-deref", "HEAD", commit)
 	}
-	a.candidate, a.checkedOn = commit, base
-	return nil
+	if q.err == nil {
+		q.err = a.describe(ctx, &a.note, commit)
+	}
+	if q.err != nil || a.note.FilesChanged == 0 && q.commitOf(commit+"^2") == "" {
+		return "", q.err
+	}
+	return commit, nil
 }
 
 // applyTo stages the work on top of a commit.
@@ -190,155 +250,62 @@ func (a *attempt) applyTo(ctx context.Context, base string) error {
 	if err := t.reset(ctx, base); err != nil {
 		return err
 	}
-	conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", t.Commit))
-	if len(conflicts) > 0 {
-		return mendable{fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(conflicts))}
+	files, err := t.pick(ctx, t.Commit)
+	if len(files) > 0 {
+		return conflict{fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(files)), base, files}
 	}
 	return err
-}
-
-// recommit commits the index with the work's message, and with the generation of this attempt.
-func (a *attempt) recommit(ctx context.Context, base string) (string, error) {
-	t := a.tree
-	text, err := t.git.run(ctx, "log", "-1", "--format=%B", t.Commit, "--")
-	if err != nil {
-		return "", err
-	}
-	commit, err := t.commitIndex(ctx, base, generationLine.ReplaceAllString(text, fmt.Sprintf("%s: %d", generationTrailer, a.id.Generation)))
-	if err != nil {
-		return "", err
-	}
-	return commit, t.git.do(ctx, "update-ref", "--no-deref", "HEAD", commit)
 }
 
 // check runs the setup again, because the tree was cleaned, and other items may have changed what it installs.
 func (a *attempt) check(ctx context.Context, what string) error {
-	a.log("checking %s", what)
-	if err := a.setUp(ctx); err != nil {
-		return err
+	select {
+	case a.checking <- struct{}{}: // the line alone does not see to that, because its lock can be lost or out of reach
+		defer func() { <-a.checking }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
-	return a.shell(ctx, "check", a.Check)
-}
-
-// askAfter is how often an item is postponed for a failing tip before a person is asked.
-const askAfter = 3
-
-// blameCheck fails the attempt if the check passes without its work. Otherwise it frees the slot, because the
-// next item may be the one that mends the branch.
-func (a *attempt) blameCheck(ctx context.Context, failed checkFailed) error {
-	err := a.tree.clean(ctx, failed.base)
+	a.log("checking %s", what)
+	err := a.setUp(ctx)
 	if err == nil {
-		err = a.check(ctx, short(failed.base)+" without this work")
+		err = a.shell(ctx, "check", a.Check)
 	}
 	switch {
-	case ctx.Err() != nil:
+	case ctx.Err() != nil: // a check that is told to stop may exit with 0
 		return context.Cause(ctx)
-	case err == nil:
-		a.log("the check passes without this work, so the attempt fails")
-		return mendable{failed.error}
+	case err != nil && !errors.Is(err, job.ErrNotStarted):
+		return checkFailed{err}
 	}
-	advice := "mend that with a push or an item"
-	if exit, is := errors.AsType[*job.ExitError](err); is && (exit.Status == 126 || exit.Status == 127) { // the shell could not run a program
-		advice = "correct --check or --setup and start the worker again, or add the missing program"
-	}
-	problem := fmt.Errorf("the check fails on the tip %s of %s too, so %s: %w", short(failed.base), a.Name, advice, err)
-	a.tell(ctx, landnote.HeldUp, problem)
-	if from := a.note.From; from != nil && from.Postponed >= askAfter {
-		a.warn(ctx, a.ask(ctx, failed.base, a.id.Key+" cannot land, because "+a.note.Problem))
-	}
-	return a.handOver(ctx, problem)
+	return err
 }
 
-func (a *attempt) landingRef(commit string) string {
-	return a.refs() + landingRefs + a.id.inRef() + "/" + short(commit)
-}
-
-func (a *attempt) pushLanding(ctx context.Context, commit string) error {
-	if a.clone.hasPushHook() { // it may test the files
-		if err := a.tree.reset(ctx, commit); err != nil {
-			return err
-		}
-		var cancel context.CancelFunc
-		ctx, cancel = a.limited(ctx)
-		defer cancel()
+// push shows the pre-push hook each commit once, in a tree with its files.
+func (a *attempt) push(ctx context.Context, commit, ref string) (err error) {
+	if commit == a.pushed {
+		err = a.clone.moveRefs(ctx, commit+":"+ref)
+	} else {
+		err = a.pushNew(ctx, commit, ref)
 	}
-	if _, err := a.clone.pushFrom(ctx, a.tree.git, commit+":"+a.landingRef(commit)); err != nil {
+	if err != nil {
+		a.pushed = ""
 		return fmt.Errorf("cannot push to %s: %w", a.clone.remoteName(), err)
 	}
+	a.pushed = commit
 	return nil
 }
 
-// blamePush fails the attempt if a hook takes an empty commit but not the work, which may hold a secret or a file that is
-// too large. Waiting would never end that. It returns nil if the push works now.
-func (a *attempt) blamePush(ctx context.Context, refused error) error {
-	trial, err := a.clone.trialCommit(ctx, a.checkedOn)
-	if err != nil {
-		return err
-	}
-	takesTrial := func() bool {
-		return a.pushLanding(ctx, trial) == nil && a.clone.moveRefs(ctx, ":"+a.landingRef(trial)) == nil
-	}
-	if !takesTrial() {
-		return refused
-	}
-	if err = a.pushLanding(ctx, a.candidate); (statusOf(err) == 1 || errors.Is(err, client.ErrTimeLimit)) && takesTrial() {
-		return mendable{err}
-	}
-	return err
-}
-
-// handOver postpones an item whose work is finished. Its next claimant only has to land it.
-func (a *attempt) handOver(ctx context.Context, problem error) error {
-	if !a.offered {
-		op := &boardpb.Complete{Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.done.Attachments}
-		if err := a.insist(ctx, func() error { return a.offer(ctx, op) }); err != nil {
+func (a *attempt) pushNew(ctx context.Context, commit, ref string) error {
+	limited, cancel := ctx, func() {}
+	if a.clone.hasPushHook() {
+		if err := a.prepareForHook(ctx, commit); err != nil {
 			return err
 		}
+		limited, cancel = a.limited(ctx)
 	}
-	a.note.Next = &landnote.Work{FinishedFor: a.taskHash(), Postponed: 1}
-	if a.note.From != nil {
-		a.note.Next.Postponed += a.note.From.Postponed
-	}
-	return client.RetryAfter(pause(a.note.Next.Postponed, 2*time.Minute), problem)
-}
-
-// offer needs a review that has begun, or it would complete the item.
-func (a *attempt) offer(ctx context.Context, op *boardpb.Complete) error {
-	op.Key, op.Generation = a.id.Key, a.id.Generation
-	return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Complete{Complete: op}}}))
-}
-
-// complete is the one step that decides. The commit is "" if the item changes no file.
-func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*boardpb.TxnOp) error {
-	note := landnote.Note{Branch: a.Name, Stage: landnote.Unchanged}
-	if commit != "" {
-		note.Stage, note.Commit, note.Files, note.FilesChanged = landnote.Landed, commit, a.note.Files, a.note.FilesChanged
-	}
-	ops := append([]*boardpb.TxnOp{a.id.review(boardpb.ReviewStep_REVIEW_STEP_END, note)}, moveTip...)
-	err := a.insist(ctx, func() error {
-		err := accepted(a.Lease.CompleteAfter(ctx, ops, a.done, a.cites))
-		a.inDoubt = a.inDoubt || err != nil && !isFinal(err) && !errors.Is(err, errTipMoved)
-		return err
-	})
-	if err == nil || a.inDoubt && a.stored(ctx, commit) {
-		return nil
-	}
-	if refused, is := errors.AsType[*client.Error](err); is {
-		var i int
-		if n, _ := fmt.Sscanf(refused.Result.GetField(), "cites/%d", &i); n == 1 && i < len(a.cites) {
-			a.log("the result cited %s, which the board no longer has", a.cites[i])
-			a.cites = slices.Delete(a.cites, i, i+1)
-			return a.complete(ctx, commit, moveTip...)
-		}
-	}
-	if errors.Is(err, client.ErrTooLarge) {
-		return client.Permanent(fmt.Errorf("the board refused the result: %w", err))
+	defer cancel()
+	_, err := a.clone.pushFrom(limited, a.tree.git, commit+":"+ref)
+	if err == nil && (!a.secured || !a.tree.InUse) { // a move to another base adds no large file
+		err = a.clone.uploadLargeFiles(ctx, commit)
 	}
 	return err
-}
-
-// stored tells whether the item was completed with this commit.
-func (a *attempt) stored(ctx context.Context, commit string) bool {
-	item, err := a.readItem(context.WithoutCancel(ctx), a.id.Key)
-	return err == nil && a.id.completed(item.Lease) && a.id.noteIn(item.Review).Commit == commit
 }

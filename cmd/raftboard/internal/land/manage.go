@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
+	"fmt"
+	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
+	"raftboard/internal/worker/landnote"
 )
 
 // State compares the board's tip with the branch.
@@ -18,63 +18,84 @@ type State struct {
 	Tip, Head, Refs string
 	HoldsTip        bool
 	Stopped         *StoppedError
-	// The items whose commits only the tip has, and the unfinished ones that only the branch has, as far as the clone can tell.
+	// The done items whose commits the branch lacks, and the unfinished ones whose commits it has.
 	OnlyOnBoard, OnlyOnBranch []string
+	MarkedDone                []string
 
-	tip tip
+	tip      tip
+	baseline baseline
+	commits  map[string]string // of OnlyOnBranch
+	foreign  bool              // the remote shows no sign of this landing
+}
+
+// Decisions are what a person has allowed Resume or Forget to do.
+type Decisions struct {
+	MarkDone, AcceptDropped, Force bool
 }
 
 // State changes neither the board nor the remote.
-func (b *Branch) State(ctx context.Context) (s State, err error) {
-	if s.tip, err = b.readTip(ctx); err != nil || s.tip.stored == nil {
-		return s, cmp.Or[error](err, &exitcode.Error{Status: exitcode.NotFound, Msg: "nothing lands on " + b.Name + " from this board",
-			Hint: "check the name and the board, or start a worker with --git and that branch"})
+func (b *Branch) State(ctx context.Context) (State, error) {
+	t, err := b.readTip(ctx)
+	if err != nil {
+		return State{}, err
 	}
-	v, err := b.look(ctx)
-	if err == nil && !v.holdsTip {
+	s, err := b.stateAt(ctx, t)
+	if err == nil && t.stored == nil && s.Stopped == nil {
+		err = &exitcode.Error{Status: exitcode.NotFound, Msg: "nothing lands on " + b.Name + " from this board",
+			Hint: "check the name and the board, or start a worker with --git and that branch"}
+	}
+	return s, explainRemote(err)
+}
+
+func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
+	var v view
+	var err error
+	if t.stored == nil {
+		v, err = b.fetchView(ctx)
+	} else if v, err = b.look(ctx); err == nil && !v.holdsTip {
 		_, err = b.merge(ctx, v) // to see whether it conflicts
 	}
-	s = State{Tip: v.tip.Commit, Head: v.head, Refs: b.refs(), HoldsTip: v.holdsTip, tip: v.tip}
+	s := State{Tip: v.tip.Commit, Head: v.head, Refs: b.refs(), HoldsTip: v.holdsTip, tip: v.tip}
 	if err != nil && !errors.As(err, &s.Stopped) {
-		return s, explainRemote(err)
+		return s, err
 	}
-	if (s.Stopped != nil || !s.HoldsTip) && s.Tip != "" && s.Head != "" {
-		return s, b.compareItems(ctx, &s)
-	}
-	return s, nil
-}
-
-func (b *Branch) compareItems(ctx context.Context, s *State) error {
-	onBoard, onBranch := b.itemsIn(ctx, s.Head+".."+s.Tip), b.itemsIn(ctx, s.Tip+".."+s.Head)
-	if b.clone.do(ctx, "diff-tree", "--quiet", s.Tip, s.Head, "--") != nil { // a squash keeps the files, and a rebase the trailers
-		s.OnlyOnBoard = without(onBoard, onBranch)
-	}
-	for _, key := range without(onBranch, onBoard) {
-		item, err := b.readItem(ctx, key)
-		if err != nil && !isFinal(err) { // a person may write anything into a trailer
-			return err
+	if v.tip.stored != nil {
+		if s.baseline, err = b.readBaseline(ctx, v); err == nil && s.Stopped != nil {
+			s.foreign, err = b.isForeign(ctx, v.tip)
 		}
-		if l := item.GetLease(); l.GetPosted() && l.State != boardpb.LeaseState_LEASE_STATE_DONE && !l.Cancelled {
-			s.OnlyOnBranch = append(s.OnlyOnBranch, key)
+		if err != nil || s.Stopped == nil && s.HoldsTip && !s.baseline.Dropped {
+			return s, err
 		}
 	}
-	return nil
-}
-
-func (b *Branch) itemsIn(ctx context.Context, commits string) []string {
-	return strings.Fields(b.clone.value(ctx, "log", "--reverse", "--format=%(trailers:key="+itemTrailer+",valueonly)", commits, "--"))
-}
-
-// without also drops repeats.
-func without(keys, others []string) (rest []string) {
-	seen := map[string]bool{}
-	for i, key := range slices.Concat(others, keys) {
-		if !seen[key] && i >= len(others) {
-			rest = append(rest, key)
-		}
-		seen[key] = true
+	head := v.head
+	if head == "" {
+		head, _, err = b.firstCommit(ctx)
 	}
-	return rest
+	if err == nil && head != "" {
+		err = b.compareItems(ctx, &s, head)
+	}
+	if t.stored == nil && len(s.OnlyOnBranch) > 0 {
+		s.Stopped = b.stop(v, wasRestored)
+	}
+	if s.Stopped != nil && len(s.OnlyOnBranch) > 0 {
+		s.Stopped.NextStep = "To mark as done what the branch already has, and go on, run this in a clone: " + b.ResumeHint + " --mark-done"
+	}
+	return s, err
+}
+
+// isForeign tells whether the remote lacks the start ref, also from before a restore or a fork.
+func (b *Branch) isForeign(ctx context.Context, t tip) (bool, error) {
+	refs, err := b.clone.remoteRefs(ctx, b.refs()+startRefs)
+	if err == nil && len(refs) == 0 {
+		refs, err = b.clone.remoteRefs(ctx, refPrefix(t.Incarnation, b.Name)+startRefs)
+	}
+	return len(refs) == 0, err
+}
+
+func (b *Branch) refuseForeign() error {
+	return &exitcode.Error{Status: exitcode.State, Msg: "the board lands " + b.Name + " in another repository than " + cmp.Or(b.clone.remote, "this one") +
+		", or its refs were removed there, as by a --forget since the board's backup",
+		Hint: "run it in a clone of the workers' remote; if this is the right one, or if that is gone, add --force"}
 }
 
 // settled is State, after a tip that was only on its way has reached the branch.
@@ -96,14 +117,23 @@ func (b *Branch) settled(ctx context.Context) (State, error) {
 var ErrWouldLandTwice = errors.New("items that the branch already has would run and land again")
 
 // Resume makes the branch as it is the tip. It returns the state before that.
-func (b *Branch) Resume(ctx context.Context) (State, error) {
+func (b *Branch) Resume(ctx context.Context, may Decisions) (State, error) {
 	for {
 		s, err := b.settled(ctx)
-		if err == nil && s.Stopped != nil && len(s.OnlyOnBranch) > 0 {
-			return s, ErrWouldLandTwice
+		switch twice := s.Stopped != nil && len(s.OnlyOnBranch) > 0; {
+		case err != nil:
+		case s.foreign && !s.HoldsTip && !may.Force: // one that has the tip may be where the repository has moved
+			err = b.refuseForeign()
+		case twice && may.MarkDone:
+			err = b.markAllDone(ctx, &s)
+		case twice && !may.Force:
+			err = ErrWouldLandTwice
+		}
+		if may.AcceptDropped {
+			s.baseline = baseline{}
 		}
 		if err == nil {
-			err = b.begin(ctx, s.tip)
+			err = b.begin(ctx, s.tip, b.Board.Incarnation(), s.baseline)
 		}
 		if !errors.Is(err, errTipMoved) {
 			return s, explainRemote(err)
@@ -111,19 +141,71 @@ func (b *Branch) Resume(ctx context.Context) (State, error) {
 	}
 }
 
+func (b *Branch) markAllDone(ctx context.Context, s *State) error {
+	loop, err := b.Board.OpenLoop(ctx, client.LoopOptions{Label: "landing"})
+	if err != nil {
+		return err
+	}
+	for i := 0; i < len(s.OnlyOnBranch) && err == nil; i++ {
+		err = b.markDone(ctx, loop, s, s.OnlyOnBranch[i])
+	}
+	s.OnlyOnBranch = nil
+	return cmp.Or(err, loop.Close(ctx))
+}
+
+// markDone completes an item without a result. What it needs must have been done too, even if that left no commit.
+func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key string) error {
+	item, err := b.readItem(ctx, key)
+	if err != nil || item.Lease == nil || item.Lease.State == boardpb.LeaseState_LEASE_STATE_DONE {
+		return err
+	}
+	for _, need := range item.Lease.Needs {
+		if err := b.markDone(ctx, loop, s, need); err != nil {
+			return err
+		}
+	}
+	if item.Lease.State == boardpb.LeaseState_LEASE_STATE_PARKED || item.Lease.FreeTMs > 0 {
+		statuses := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_DELAYED}
+		_, _ = b.Board.Retry(ctx, client.Selection{Keys: []string{key}, Statuses: statuses}, client.RetryOptions{}) // else the claim says what is in the way
+	}
+	if item.Lease.Awaiting { // those items had ended, but nothing says how, so they run again
+		if _, err := b.Board.Edit(ctx, client.Selection{Keys: []string{key}}, client.Changes{After: &[]string{}, Reason: "its commit has landed"}); err != nil {
+			return err
+		}
+	}
+	note := landnote.Note{Branch: b.Name, Stage: landnote.Unchanged, Commit: s.commits[key]}
+	if note.Commit != "" {
+		if note.Stage, err = landnote.Landed, b.describe(ctx, &note, note.Commit); err != nil {
+			return err
+		}
+	}
+	lease, res, err := loop.Claim(ctx, key, client.ClaimOptions{Wait: 2*longestPause + time.Second}) // a stopped worker holds an item for a while
+	if lease == nil {
+		return cmp.Or[error](err, &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("cannot claim %s to mark it as done: %s", key, res.GetMessage()),
+			Hint: b.WhyHint(key) + " says what it waits for; end that or cancel the item, and run this again"})
+	}
+	s.MarkedDone = append(s.MarkedDone, key)
+	end := attemptID{key, lease.Generation()}.review(boardpb.ReviewStep_REVIEW_STEP_END, note)
+	return accepted(lease.CompleteAfter(ctx, []*boardpb.TxnOp{end}, client.Done{}, nil))
+}
+
 // Forget removes the tip and all refs but the branch. It returns the state before that.
-func (b *Branch) Forget(ctx context.Context) (State, error) {
+func (b *Branch) Forget(ctx context.Context, may Decisions) (State, error) {
 	s, err := b.settled(ctx)
+	if err == nil && s.foreign && !may.Force {
+		err = b.refuseForeign()
+	}
 	if err = cmp.Or(err, b.checkIdle(ctx)); err != nil {
 		return s, err
 	}
 	refs, err := b.clone.remoteRefs(ctx, b.refs())
-	if err != nil {
-		return s, err
+	ops := []*boardpb.TxnOp{b.move(tipPointer, s.tip.stored, nil)}
+	for _, pointer := range []string{askedPointer, baselinePointer} {
+		stored, unread := b.readPointer(ctx, pointer)
+		ops, err = append(ops, b.move(pointer, stored, nil)), cmp.Or(err, unread)
 	}
-	asked, err := b.readPointer(ctx, askedPointer)
 	if err == nil {
-		err = b.apply(ctx, b.move(tipPointer, s.tip.stored, nil), b.move(askedPointer, asked, nil))
+		err = b.apply(ctx, ops...)
 	}
 	if err != nil {
 		return s, err
@@ -137,17 +219,10 @@ func (b *Branch) Forget(ctx context.Context) (State, error) {
 
 // checkIdle refuses while an item is being worked on for the branch.
 func (b *Branch) checkIdle(ctx context.Context) error {
-	q := &wirepb.LeasesQuery{Pattern: "**", States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_HELD}}
-	for {
-		page, _, err := b.Board.Leases(ctx, q, client.ReadOptions{})
-		for _, row := range page.GetLeases() {
-			if row.GetLanding().GetBranch() == b.Name {
-				return &exitcode.Error{Status: exitcode.State, Msg: row.Lease.Owner + " still works on " + row.Lease.Key + " for " + b.Name,
-					Hint: "stop the workers first"}
-			}
-		}
-		if q.After = page.GetNext(); q.After == "" {
-			return err
-		}
+	held, err := b.listItems(ctx, boardpb.LeaseState_LEASE_STATE_HELD)
+	if len(held) > 0 {
+		return &exitcode.Error{Status: exitcode.State, Msg: held[0].Lease.Owner + " still works on " + held[0].Lease.Key + " for " + b.Name,
+			Hint: "stop the workers first"}
 	}
+	return err
 }

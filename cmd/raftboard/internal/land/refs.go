@@ -15,7 +15,8 @@ import (
 const (
 	startRefs   = "start/" // RANDOM: landing was started or resumed in this repository
 	landingRefs = "land/"  // KEY@GENERATION/COMMIT: a commit that may become the tip
-	workRefs    = "work/"  // KEY@GENERATION: work that did not land
+	checkRefs   = "check/" // KEY@GENERATION/COMMIT: an unchecked commit, on which others may be checked; it is never the tip
+	workRefs    = "work/"  // KEY@GENERATION: work that has not landed
 )
 
 // refPrefix differs for each board and branch, so that a fork never removes the refs of its original.
@@ -45,10 +46,13 @@ func (id attemptID) inRef() string {
 	return fmt.Sprintf("%s@%d", &name, id.Generation)
 }
 
-// constant: the form of a ref. Of what the board says, only such refs and the names of commits reach a command line.
-var attemptRefForm = regexp.MustCompile(`^refs/raftboard/[0-9a-f]{12}/(land/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
+// refOf lacks the branch's prefix.
+func (id attemptID) refOf(kind, commit string) string { return kind + id.inRef() + "/" + short(commit) }
 
-// parseAttemptRef returns the kind "" unless the ref is that of a landing or of saved work.
+// constant: the form of a ref. Of what the board says, only such refs and the names of commits reach a command line.
+var attemptRefForm = regexp.MustCompile(`^refs/raftboard/[0-9a-f]{12}/(land/|check/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
+
+// parseAttemptRef returns the kind "" unless the ref is that of an attempt.
 func parseAttemptRef(ref string) (kind string, id attemptID) {
 	parts := attemptRefForm.FindStringSubmatch(ref)
 	if parts == nil {

@@ -44,28 +44,37 @@ func (t *tree) save(ctx context.Context) (err error) {
 	return nil
 }
 
-// refusedSubject marks saved work that must not leave the clone.
-const refusedSubject = "chore: save refused work on "
+// The second subject marks saved work that must not leave the clone.
+const savedSubject, refusedSubject = "chore: save unfinished work on ", "chore: save refused work on "
 
-func (c *clone) wasRefused(ctx context.Context, commit string) bool {
-	return strings.HasPrefix(c.value(ctx, "log", "-1", "--format=%s", commit, "--"), refusedSubject)
+func (c *clone) wasRefused(ctx context.Context, commit string) (bool, error) {
+	subject, err := c.run(ctx, "log", "-1", "--format=%s", commit, "--")
+	return strings.HasPrefix(subject, refusedSubject), err
 }
 
 func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
-	if err := t.reclaim(); err != nil {
-		return "", err
+	q := t.git.inquire(ctx)
+	q.err = t.reclaim()
+	t.restoreBranches(q)
+	base := cmp.Or(t.baseOfWork(q, t.Start), t.Start)
+	if q.err != nil {
+		return "", q.err
 	}
-	t.restoreBranches(ctx)
-	base := cmp.Or(t.baseOfWork(ctx, t.Start), t.Start)
 	work, err := t.stage(ctx, base)
-	if err != nil || len(work) == 0 {
+	if err != nil || len(work)+len(t.Merged) == 0 {
 		return "", err
 	}
-	subject := "chore: save unfinished work on "
+	subject := savedSubject
 	if t.Refused {
 		subject = refusedSubject
 	}
-	return t.commitIndex(ctx, base, subject+t.Attempt.Key+"\n")
+	commit, err := t.commitIndex(ctx, base, subject+t.Attempt.Key+"\n")
+	if err != nil && t.clone.signs { // this commit never lands, so a locked key must not keep it from being saved
+		t.clone = new(*t.clone)
+		t.clone.signs = false
+		return t.commitLeftovers(ctx)
+	}
+	return commit, err
 }
 
 // saveOwn is for an attempt that ends without landing. The board hears of it first, so that the next attempt finds the work.
@@ -75,11 +84,10 @@ func (a *attempt) saveOwn(ctx context.Context) error {
 		return nil
 	}
 	planted.Point("land.saving")
-	if !t.InUse { // the work is that of an earlier attempt, and needs no second ref
-		t.Ref = note.From.Ref
-	}
-	if err := t.save(ctx); err != nil {
-		return err
+	if t.save(ctx) != nil { // the trouble may have been another command's lock
+		if err := t.save(ctx); err != nil {
+			return err
+		}
 	}
 	if note.Next == nil || note.Next.FinishedFor == "" || note.Stage != landnote.HeldUp {
 		note.Stage, note.Problem = landnote.Saved, ""
@@ -105,9 +113,12 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	b.warn(ctx, b.describe(ctx, note, t.Commit))
 	pushing, cancel := b.lastPush(ctx)
 	defer cancel()
-	err := t.pushSaved(pushing)
+	var err error
+	if t.shared != t.Commit {
+		err = b.sideHooks.run(func() error { return t.pushSaved(pushing) })
+	}
 	if note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""; note.Next != nil {
-		note.Next.Commit, note.Next.Ref = t.Commit, t.Ref
+		note.Next.Commit, note.Next.Ref, note.Next.Unpushed = t.Commit, t.Ref, err != nil
 	}
 	if err != nil {
 		b.warn(ctx, fmt.Errorf("the work on %s is saved only in this clone, as %s: %w", t.Attempt.Key, t.Ref, err))
@@ -122,13 +133,20 @@ func (t *tree) pushSaved(ctx context.Context) error {
 		return errors.New("a commit hook has refused it, perhaps for a secret")
 	}
 	if t.clone.hasPushHook() {
-		_ = t.reset(ctx, t.Commit) // the hook says so if it cannot work with the files
+		if err := t.reset(ctx, t.Commit); err != nil { // the hook must judge these files and no others
+			return err
+		}
 	}
 	rejected, err := t.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
 	if len(rejected) > 0 && t.clone.fetch(ctx, "+"+t.Ref+":"+t.Ref) == nil { // a sweep has saved the same work from its landing ref
-		t.Commit, err = t.clone.commitOf(ctx, t.Ref), nil
+		saved, err := t.clone.commitOf(ctx, t.Ref)
+		t.Commit = cmp.Or(saved, t.Commit)
+		return err
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return t.clone.uploadLargeFiles(ctx, t.Commit)
 }
 
 // rescue saves and removes the tree of a worker that has died. If that worker served another branch or board, the work
@@ -143,7 +161,8 @@ func (b *Branch) rescue(ctx context.Context, t *tree) error {
 			return err
 		}
 		if item.Lease != nil && !t.Attempt.completed(item.Lease) {
-			note := landnote.Note{Branch: b.Name, Stage: landnote.Saved, From: t.Attempt.noteIn(item.Review).From}
+			last := t.Attempt.noteIn(item.Review)
+			note := landnote.Note{Branch: b.Name, Stage: landnote.Saved, From: last.From, Next: last.Next, Ignored: last.Ignored}
 			if b.share(ctx, t, &note); !t.Attempt.holds(item.Lease) {
 				_ = b.storeNote(ctx, t.Attempt, note) // it is refused under another name, but the first note has the ref too
 			}

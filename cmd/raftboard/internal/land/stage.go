@@ -17,6 +17,8 @@ type change struct{ path, before, after string }
 
 func (c change) submoduleCommit() (string, bool) { return strings.CutPrefix(c.after, "160000 ") }
 
+func (c change) isNew() bool { return strings.HasPrefix(c.before, "000000 ") }
+
 // changes runs diff-index or diff-tree.
 func (g git) changes(ctx context.Context, command string, args ...string) (list []change, err error) {
 	fields, err := g.paths(ctx, slices.Concat([]string{command, "-r", "-z", "--raw", "--no-renames", "--ignore-submodules=none"}, args, []string{"--"})...)
@@ -26,53 +28,6 @@ func (g git) changes(ctx context.Context, command string, args ...string) (list 
 		}
 	}
 	return list, err
-}
-
-// watchSetup records what the setup writes, which is no part of the work.
-func (t *tree) watchSetup(ctx context.Context, setUp func() error) (err error) {
-	if t.SetUp[0], err = t.git.run(ctx, "write-tree"); err != nil {
-		return err
-	}
-	if err = setUp(); err != nil {
-		return err
-	}
-	if err = t.git.do(ctx, "add", "--all"); err != nil {
-		return err
-	}
-	if t.SetUp[1], err = t.git.run(ctx, "write-tree"); err != nil {
-		return err
-	}
-	// The command may replace .gitignore, and a copy of .env must not land even then.
-	status, err := t.git.paths(ctx, "status", "-z", "--porcelain", "--no-renames", "--untracked-files=normal", "--ignored=matching")
-	for _, entry := range status {
-		if name, ignored := strings.CutPrefix(entry, "!! "); ignored {
-			t.Ignored = append(t.Ignored, name)
-		}
-	}
-	slices.Sort(t.Ignored)
-	return cmp.Or(err, t.git.do(ctx, "read-tree", "--reset", t.SetUp[0]))
-}
-
-func (t *tree) wasIgnored(path string) bool {
-	i, found := slices.BinarySearch(t.Ignored, path)
-	return found || i > 0 && strings.HasSuffix(t.Ignored[i-1], "/") && strings.HasPrefix(path, t.Ignored[i-1])
-}
-
-// writtenBySetup lists the setup's changes by their paths.
-func (t *tree) writtenBySetup(ctx context.Context) (map[string]change, error) {
-	if t.SetUp[0] == t.SetUp[1] {
-		return nil, nil
-	}
-	list, err := t.git.changes(ctx, "diff-tree", t.SetUp[0], t.SetUp[1])
-	written := map[string]change{}
-	for _, c := range list {
-		written[c.path] = c
-	}
-	earlier, unread := t.git.changes(ctx, "diff-tree", t.Start, t.SetUp[0])
-	for _, c := range earlier { // it is a part of the work, such as a lock file whose conflict the setup has resolved
-		delete(written, c.path)
-	}
-	return written, cmp.Or(err, unread)
 }
 
 // reclaim undoes what a stopped or careless command has done to Git's own files.
@@ -117,7 +72,7 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 	return work, err
 }
 
-// unstageForeign takes the hosts' settings and the setup's files out of the index.
+// unstageForeign takes the hosts' settings, the setup's files and the hooks of Git LFS out of the index.
 func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, found bool, err error) {
 	bySetup, err := t.writtenBySetup(ctx)
 	if err != nil {
@@ -125,12 +80,17 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	}
 	all, err := t.git.changes(ctx, "diff-index", "--cached", base)
 	var entries strings.Builder
+	q := t.git.inquire(ctx)
 	for _, c := range all {
-		wanted, isNew := c.after, strings.HasPrefix(c.before, "000000 ")
-		switch {
-		case slices.Contains(t.Settings, c.path), isNew && (strings.HasSuffix(c.path, mcpconfig.HookFile) || t.wasIgnored(c.path)):
+		wanted := c.after
+		local := slices.Contains(t.Settings, c.path) || c.isNew() && (strings.HasSuffix(c.path, mcpconfig.HookFile) || t.wasIgnored(c.path))
+		switch byGit := c.isNew() && t.isLFSHook(c.path) || t.Checkout[c.path] == c.after; {
+		case !local && !byGit && bySetup[c.path].after != c.after, t.cameByMerge(q, c):
+		case byGit:
+			wanted = c.before
+		case local:
 			wanted, t.leftOut = c.before, append(t.leftOut, c.path)
-		case bySetup[c.path].after == c.after:
+		default:
 			wanted = bySetup[c.path].before
 		}
 		if wanted != c.after {
@@ -140,7 +100,7 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 			work = append(work, change{c.path, c.before, wanted})
 		}
 	}
-	if found = entries.Len() > 0; found && err == nil {
+	if found, err = entries.Len() > 0, cmp.Or(err, q.err); found && err == nil {
 		err = t.git.reading(entries.String()).do(ctx, "update-index", "-z", "--index-info")
 	}
 	return work, found, err
@@ -148,26 +108,35 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 
 // commitIndex runs no hooks.
 func (t *tree) commitIndex(ctx context.Context, parent, message string) (string, error) {
-	content, err := t.git.run(ctx, "write-tree")
-	if err != nil {
-		return "", err
+	q := t.git.inquire(ctx)
+	content, merged := q.run("write-tree"), slices.DeleteFunc(slices.Clone(t.Merged), func(commit string) bool { return q.contains(parent, commit) })
+	if q.err != nil {
+		return "", q.err
 	}
-	return t.clone.commitTree(ctx, content, parent, message)
+	return t.clone.commitTree(ctx, content, message, append([]string{parent}, merged...)...)
 }
 
 // applyEarlier puts an earlier attempt's work into the files, with markers where it conflicts.
-func (t *tree) applyEarlier(ctx context.Context, commit string) ([]string, error) {
-	conflicts, err := t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", commit))
+func (t *tree) applyEarlier(ctx context.Context, commit string) (conflicts []string, err error) {
+	if t.Refused, err = t.clone.wasRefused(ctx, commit); err == nil {
+		conflicts, err = t.pick(ctx, commit)
+	}
+	for _, name := range conflicts {
+		if err == nil && t.isMergedPointer(name) { // as any binary file, it gets the tip's version
+			err = t.git.mechanical().do(ctx, "--literal-pathspecs", "checkout", "--ours", "--", name)
+		}
+	}
 	if err == nil {
 		err = t.updateSubmodules(ctx)
 	}
-	if err == nil {
-		_ = os.Remove(t.own("MERGE_MSG")) // it has the trailers of that attempt
-		_, err = t.stage(ctx, t.Start)
-	}
-	if err != nil {
+	if err = cmp.Or(err, t.adoptMerged(ctx, commit)); err != nil {
 		return nil, err
 	}
-	marked, err := t.markedFiles(ctx, t.Start) // work whose markers were left in applies without a conflict
+	_ = os.Remove(t.own("MERGE_MSG")) // it has the trailers of that attempt
+	work, err := t.stage(ctx, t.Start)
+	if err = cmp.Or(err, t.noteEarlierMerge(ctx)); err != nil {
+		return nil, err
+	}
+	marked, err := t.markedFiles(ctx, t.Start, work) // work whose markers were left in applies without a conflict
 	return slices.Compact(slices.Sorted(slices.Values(append(conflicts, marked...)))), err
 }

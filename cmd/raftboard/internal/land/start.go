@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	wirepb "raftboard/transport/pb"
 )
 
 // Start refuses a worker that could not land, gives a new branch its tip, and sweeps up after dead workers.
@@ -19,13 +20,20 @@ func (b *Branch) Start(ctx context.Context) error {
 		return err
 	}
 	b.sweepHomes(ctx)
-	if dir := b.checkedOutIn(ctx); b.clone.remote == "" && dir != "" && !isTree(dir) {
+	if dir, err := b.checkedOutIn(ctx); err != nil {
+		return err
+	} else if b.clone.remote == "" && dir != "" && !isTree(dir) {
 		return exitcode.Usagef("name another branch, or switch away from this one",
 			"%s is checked out, and this clone has no remote, so landing would change your checkout", b.Name)
 	}
 	t, err := b.readTip(ctx)
 	if err == nil && t.stored == nil {
-		err = b.begin(ctx, t)
+		var s State
+		if s, err = b.stateAt(ctx, t); err == nil && s.Stopped != nil { // this tip stops all workers, as the one in a later backup would
+			err = b.begin(ctx, t, "before the restore", baseline{})
+		} else if err == nil {
+			err = b.begin(ctx, t, b.Board.Incarnation(), baseline{})
+		}
 	}
 	if err != nil && !errors.Is(err, errTipMoved) { // another worker may have been faster
 		return explainRemote(err)
@@ -69,8 +77,8 @@ func explainRemote(err error) error {
 	return exitcode.Usagef("git fetch, git commit and git push must work here; if one asks for a password, use a credential helper or an ssh agent", "%v", err)
 }
 
-// begin makes the branch's head the tip, and first makes the branch if the remote lacks it.
-func (b *Branch) begin(ctx context.Context, old tip) error {
+// begin makes the branch's head the tip, and first makes the branch if the remote lacks it. An empty baseline begins here and now.
+func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base baseline) error {
 	c := b.clone
 	v, err := b.fetchView(ctx)
 	if err != nil {
@@ -78,19 +86,23 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 	}
 	var notMade error
 	if v.head == "" {
-		first := cmp.Or(c.commitOf(ctx, b.head()), c.commitOf(ctx, "HEAD"))
-		if first == "" {
-			return exitcode.Usagef("make one: git commit --allow-empty -m Start", "this repository has no commit at which %s could begin", b.Name)
+		first, remark, err := b.firstCommit(ctx)
+		if err != nil || first == "" {
+			return cmp.Or[error](err, exitcode.Usagef("make one: git commit --allow-empty -m Start", "this repository has no commit at which %s could begin", b.Name))
 		}
 		if _, notMade = b.pushCommit(ctx, first, first+":"+b.head()); notMade == nil { // another worker may make it first
-			b.announce(ctx, first)
+			b.warn(ctx, errors.Join(b.announce(ctx, first, remark), c.uploadLargeFiles(ctx, first)))
 		}
+	}
+	stored, now, err := b.Board.Review(ctx, &wirepb.ReviewQuery{Pointer: baselinePointer + b.Name}, client.ReadOptions{})
+	if err != nil {
+		return err
 	}
 	start := randomName()
 	ref := b.refs() + startRefs + start
 	empty, err := c.run(ctx, "mktree")
 	if err == nil { // it has no history, which a shallow clone would have to fetch
-		empty, err = c.commitTree(ctx, empty, "", "chore: start landing on "+b.Name)
+		empty, err = c.commitTree(ctx, empty, "chore: start landing on "+b.Name)
 	}
 	if err == nil {
 		err = c.moveRefs(ctx, empty+":"+ref)
@@ -105,7 +117,13 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 	case v.head == "":
 		err = exitcode.Usagef("name a branch that you may push to", "cannot make the branch %s: %v", b.Name, notMade)
 	default:
-		err = b.apply(ctx, b.move(tipPointer, old.stored, asJSON(tip{Commit: v.head, Start: start, Incarnation: b.Board.Incarnation()})))
+		if base.Start = start; base.WallMs == 0 {
+			base.Commit, base.WallMs = v.head, now.Wall.UnixMilli()
+		} else if base.Dropped {
+			base.Drops = append(base.Drops[max(0, len(base.Drops)-maxDrops):], now.Wall.UnixMilli())
+		}
+		err = b.apply(ctx, b.move(tipPointer, old.stored, asJSON(tip{Commit: v.head, Start: start, Incarnation: incarnation})),
+			b.move(baselinePointer, stored.GetPointer().GetValue(), asJSON(base)))
 		if err == nil && v.refs[startRefs+old.Start] != "" {
 			ref = b.refs() + startRefs + old.Start
 		} else if !errors.Is(err, errTipMoved) && !isFinal(err) { // the board may have taken it
@@ -116,18 +134,70 @@ func (b *Branch) begin(ctx context.Context, old tip) error {
 	return err
 }
 
-// announce says where a new branch begins. Nobody pulls in a worker's clone, so its HEAD is often out of date.
-func (b *Branch) announce(ctx context.Context, first string) {
-	b.Say(fmt.Sprintf("made the branch %s at %s", b.Name, b.clone.value(ctx, "log", "-1", "--format=%h (%s)", first, "--")))
-	upstream := b.clone.value(ctx, "config", "branch."+b.clone.value(ctx, "branch", "--show-current")+".merge")
-	if !strings.HasPrefix(upstream, "refs/") {
-		return
+// firstCommit is where a new branch begins: at the clone's own branch of that name if the user has prepared one, and else at HEAD.
+func (b *Branch) firstCommit(ctx context.Context) (commit, remark string, err error) {
+	q := b.clone.inquire(ctx)
+	own, head := q.commitOf(b.head()), q.commitOf("HEAD")
+	switch {
+	case own == "" || head == "":
+	case !b.isLeftOver(q):
+		if own != head {
+			remark = ", where this clone's own branch of that name is"
+		}
+	case q.run("branch", "--show-current") == b.Name:
+		remark = ", which brings back the deleted branch, because you still have it checked out"
+	default:
+		own, remark = "", ", which is HEAD; this clone's own branch of that name only remains from a deleted one"
 	}
-	refs, _ := b.clone.remoteRefs(ctx, upstream) // the next push reports a remote that is down
-	if current, _ := b.clone.contains(ctx, first, cmp.Or(refs[""], first)); !current {
+	return cmp.Or(own, head), remark, q.err
+}
+
+// isLeftOver tells whether the clone's own branch is a copy of the remote's, as a review leaves one.
+func (b *Branch) isLeftOver(q *inquiry) bool {
+	tracks := q.lookUp("config", "branch."+b.Name+".merge") == b.head()
+	copies := regexp.MustCompile(`^(clone:|(fetch|pull) .*[ +]` + regexp.QuoteMeta(b.Name) + `\b[ :]|.*[ /]` + regexp.QuoteMeta(b.clone.remote+"/"+b.Name) + `(:|$))`)
+	for _, move := range q.movesOf(b.head()) {
+		switch {
+		case copies.MatchString(move.how) || tracks && plainPull.MatchString(move.how):
+			return b.endsWithReview(q, move.to)
+		case strings.HasPrefix(move.how, "branch: "), strings.HasPrefix(move.how, "reset: ") && !strings.Contains(move.how, " to HEAD"):
+			return false
+		}
+	}
+	return tracks // the reflog has expired
+}
+
+// endsWithReview tells whether the commits on top of that copy prepare nothing. Either HEAD has their changes, or it has since
+// changed their files together with most others of the branch, as a squash merge does.
+func (b *Branch) endsWithReview(q *inquiry, copied string) bool {
+	changedFrom := func(commit string) []string {
+		return q.fields("diff-tree", "-r", "-z", "--name-only", commit, b.head(), "--")
+	}
+	lacking := common(changedFrom(copied), changedFrom("HEAD"))
+	if len(lacking) == 0 || q.contains("HEAD", b.head()) {
+		return true
+	}
+	all := changedFrom(cmp.Or(q.lookUp("merge-base", "HEAD", b.head()), "HEAD"))
+	since := q.fields("log", "-z", "--format=", "--name-only", "--no-renames", "--since="+q.run("log", "-1", "--format=%cI", b.head(), "--"), b.head()+"..HEAD", "--")
+	return len(without(lacking, since)) == 0 && 2*len(common(all, since)) > len(all)
+}
+
+var plainPull = regexp.MustCompile(`^pull( -\S+)*: Fast-forward`) // constant: in a reflog
+
+// announce says where a new branch begins. Nobody pulls in a worker's clone, so its HEAD is often out of date.
+func (b *Branch) announce(ctx context.Context, first, remark string) error {
+	q := b.clone.inquire(ctx)
+	b.Say(fmt.Sprintf("made the branch %s at %s%s", b.Name, cmp.Or(q.run("log", "-1", "--format=%h (%s)", first, "--"), short(first)), remark))
+	upstream := q.lookUp("config", "branch."+q.run("branch", "--show-current")+".merge")
+	if !strings.HasPrefix(upstream, "refs/") {
+		return q.err
+	}
+	refs, err := b.clone.remoteRefs(ctx, upstream)
+	if !q.contains(first, cmp.Or(refs[""], first)) && q.err == nil {
 		b.Warn(fmt.Sprintf("warning: this clone is behind %s on %s, so %s lacks the newest commits; merge them into it and push",
 			strings.TrimPrefix(upstream, "refs/heads/"), b.clone.remoteName(), b.Name))
 	}
+	return cmp.Or(err, q.err)
 }
 
 // constant: how servers word that a rule forbids a push.
@@ -152,6 +222,8 @@ func (b *Branch) checkPush(ctx context.Context, v view) error {
 	return fmt.Errorf("cannot push to %s: %w", b.clone.remoteName(), err)
 }
 
+const trialMessage = "chore: try whether raftboard may push"
+
 func (c *clone) trialCommit(ctx context.Context, parent string) (string, error) {
-	return c.commitTree(ctx, parent+"^{tree}", parent, "chore: try whether raftboard may push")
+	return c.commitTree(ctx, parent+"^{tree}", trialMessage, parent)
 }

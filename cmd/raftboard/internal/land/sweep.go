@@ -94,17 +94,18 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	}
 	var copies, deletions []string
 	var forgotten strings.Builder
+	q := b.clone.inquire(ctx)
 	for i, name := range names {
 		ref, commit, item := b.refs()+name, all[name], items[i]
 		kind, id := parseAttemptRef(ref)
 		switch saved := workRefs + id.inRef(); {
 		case kind == "" || id.holds(item.Lease) || kind == landingRefs && v.refs[name] == "":
 			continue
-		case isPurged(id, item):
-		case id.completed(item.Lease) && b.isMerged(ctx, v, id.noteIn(item.Review).Commit):
+		case kind == checkRefs || isPurged(id, item):
+		case id.completed(item.Lease) && isMerged(q, v, id.noteIn(item.Review).Commit):
 		case kind == workRefs:
 			if remote[name] == "" {
-				b.pushLate(ctx, id, ref, item)
+				b.warn(ctx, b.pushLate(ctx, id, ref, commit, item))
 			}
 			continue
 		case all[saved] == "": // its machine may never come back
@@ -117,8 +118,8 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 			fmt.Fprintln(&forgotten, "delete", ref)
 		}
 	}
-	if b.clone.moveRefs(ctx, copies...) != nil { // another worker was faster, or the next sweep does it
-		return nil
+	if q.err != nil || b.clone.moveRefs(ctx, copies...) != nil { // another worker was faster, or the next sweep does it
+		return q.err
 	}
 	if err = b.clone.moveRefs(ctx, deletions...); err != nil {
 		err = b.clone.moveRefs(ctx, deletions...) // it may have met another sweep
@@ -127,12 +128,8 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 }
 
 // isMerged is false for a done item that a person has resumed without.
-func (b *Branch) isMerged(ctx context.Context, v view, landed string) bool {
-	if !landnote.IsCommit(landed) { // it changed nothing
-		return true
-	}
-	found, _ := b.clone.contains(ctx, v.head, landed)
-	return found
+func isMerged(q *inquiry, v view, landed string) bool {
+	return !landnote.IsCommit(landed) || q.contains(v.head, landed) // it may have changed nothing
 }
 
 // isPurged is also true if a new item has taken the key.
@@ -141,15 +138,19 @@ func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
 }
 
 // pushLate pushes work that was saved while the remote was down.
-func (b *Branch) pushLate(ctx context.Context, id attemptID, ref string, item *wirepb.ReviewAnswer) {
-	if b.refused[ref] || b.clone.wasRefused(ctx, ref) {
-		return
+func (b *Branch) pushLate(ctx context.Context, id attemptID, ref, commit string, item *wirepb.ReviewAnswer) error {
+	if refused, err := b.clone.wasRefused(ctx, commit); refused || err != nil || b.refused[ref] {
+		return err
 	}
-	_, err := b.pushCommit(ctx, b.clone.commitOf(ctx, ref), ref+":"+ref)
+	_, err := b.pushCommit(ctx, commit, commit+":"+ref)
+	if err == nil {
+		err = b.clone.uploadLargeFiles(ctx, commit)
+	}
 	if note := id.noteIn(item.Review); err == nil && note.OnlyOn != "" {
 		note.OnlyOn = ""
 		_ = b.storeNote(ctx, id, note) // the clone still has the ref, so the old note stays true
-	} else if statusOf(err) == 1 {
-		b.refused[ref] = true
+	} else if statusOf(err) == 1 { // its own worker has warned of that
+		b.refused[ref], err = true, nil
 	}
+	return err
 }

@@ -43,7 +43,7 @@ func TestACommitsMessage(t *testing.T) {
 		`"a\u001b[2Jb"`:                      "a [2Jb",
 		`"` + strings.Repeat("é", 100) + `"`: strings.Repeat("é", 71) + "…",
 	} {
-		if got, want := message(titleOf([]byte(input)), attemptID{"claims/a", 2}), subject+"\n\nRaftboard-Item: claims/a\nRaftboard-Generation: 2\n"; got != want {
+		if got, want := message(attemptID{"claims/a", 2}, fillTemplate("", "claims/a", titleOf([]byte(input)))), subject+"\n\nRaftboard-Item: claims/a\nRaftboard-Generation: 2\n"; got != want {
 			t.Errorf("%s gives %q, want %q", input, got, want)
 		}
 	}

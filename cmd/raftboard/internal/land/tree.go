@@ -25,16 +25,23 @@ type tree struct {
 	Settings []string          `json:"settings,omitempty"` // the files that came from the user's checkout
 	SetUp    [2]string         `json:"set_up"`             // the Git trees before and after the setup
 	Ignored  []string          `json:"ignored,omitempty"`  // the files and directories of the setup that Git ignored
+	Checkout map[string]string `json:"checkout,omitempty"` // what a post-checkout hook has written: mode and object by path
+	OfWork   []string          `json:"of_work,omitempty"`  // files that the setup has written, and that belong to the earlier work
+	Merged   []string          `json:"merged,omitempty"`   // the further parents of the work
 	Refused  bool              `json:"refused,omitempty"`  // by a commit hook
 	InUse    bool              `json:"in_use,omitempty"`   // the command may have changed it
 	Commit   string            `json:"commit,omitempty"`   // of all the work; once there is one, the files do not matter
 
-	clone      *clone
-	git        git
-	record     string
-	leftOut    []string // changes of the command that must not land
-	stash      string   // its entries before the command ran
-	submodules string   // their changes before the command ran
+	clone         *clone
+	git           git
+	record        string
+	leftOut       []string  // changes of the command that must not land
+	stash         []refMove // its entries before the command ran
+	submodules    string    // their changes before the command ran
+	earlierMerge  earlierMerge
+	ignoredBefore []string // all files that Git ignored then
+	isSetUp       bool
+	shared        string // the commit that Ref has on the remote
 }
 
 const treePrefix = "tree-"
@@ -105,6 +112,7 @@ func (t *tree) copySettings(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = root.Close() }()
+	q := t.clone.inquire(ctx)
 	for _, dir := range slices.Compact([]string{"", t.clone.subdir}) {
 		for _, name := range mcpconfig.ProjectFiles() {
 			name = dir + name
@@ -112,7 +120,8 @@ func (t *tree) copySettings(ctx context.Context) error {
 			if err != nil {
 				continue
 			}
-			if exists(filepath.Join(t.Dir, name)) && t.clone.isCommitted(ctx, name) {
+			// "git diff" may write the user's index.
+			if exists(filepath.Join(t.Dir, name)) && q.run("hash-object", "--", name) == q.objectOf("HEAD:"+name) {
 				continue
 			}
 			_ = root.Remove(name) // it may be a link
@@ -122,12 +131,7 @@ func (t *tree) copySettings(ctx context.Context) error {
 			t.Settings = append(t.Settings, name)
 		}
 	}
-	return nil
-}
-
-// isCommitted does not ask "git diff", which may write the user's index.
-func (c *clone) isCommitted(ctx context.Context, name string) bool {
-	return c.value(ctx, "hash-object", "--", name) == c.value(ctx, "rev-parse", "--quiet", "--verify", "HEAD:"+name)
+	return q.err
 }
 
 // reset puts the tracked files at a commit.
@@ -137,8 +141,9 @@ func (t *tree) reset(ctx context.Context, commit string) error {
 
 // clean leaves exactly what a fresh clone of a commit has.
 func (t *tree) clean(ctx context.Context, commit string) error {
-	entries, _ := t.git.paths(ctx, "ls-files", "-z", "-v")
-	if slices.ContainsFunc(entries, func(entry string) bool { return entry[0] != 'H' }) { // Git was told to overlook changes of a file
+	t.isSetUp = false
+	entries, err := t.git.paths(ctx, "ls-files", "-z", "-v")
+	if err != nil || slices.ContainsFunc(entries, func(entry string) bool { return entry[0] != 'H' }) { // the index is damaged, or Git was told to overlook changes of a file
 		_ = os.Remove(t.own("index"))
 	}
 	if err := t.reset(ctx, commit); err != nil {
@@ -150,8 +155,13 @@ func (t *tree) clean(ctx context.Context, commit string) error {
 	if err := t.updateSubmodules(ctx); err != nil {
 		return err
 	}
-	_, err := t.inSubmodules(ctx, "git clean -ffdxq")
+	_, err = t.inSubmodules(ctx, "git clean -ffdxq")
 	return err
+}
+
+// pick applies what a commit changes against its first parent.
+func (t *tree) pick(ctx context.Context, commit string) (conflicts []string, err error) {
+	return t.conflictsAfter(ctx, t.git.mechanical().do(ctx, "cherry-pick", "--no-commit", "--mainline=1", commit))
 }
 
 // conflictsAfter explains the error of a merge by the files that conflict, if there are any.

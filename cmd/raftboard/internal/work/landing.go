@@ -18,16 +18,23 @@ import (
 
 func (a *app) landingCommand() *cobra.Command {
 	var resume, forget bool
+	var may land.Decisions
 	c := cli.Leaf(cli.Verb{Use: "landing BRANCH", Short: "Compare a branch of work --git with the board, or resume landing on it",
 		Long: `Run it in a clone. The board holds the tip, which is the commit of the last done item, and workers
 move the branch there. They stop if the branch was rewritten or deleted, if a person's push conflicts
 with the tip, and after a restore or a fork. landing then names the cause and the items that only
-one side has, and exits with 4. "raftboard claims" shows the items that wait to land.`,
+one side has, and exits with 4. "raftboard claims" shows the items that wait to land.
+
+After a restore, --mark-done completes the items that the branch already has. After a forced push,
+the items that build on a dropped one wait until you retry that one, or give --accept-dropped.`,
 		Example: `raftboard landing agents || echo 'nothing lands on it now'`,
 		Args:    cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
-			if resume && forget {
+			switch resume = resume || may.MarkDone || may.AcceptDropped; {
+			case resume && forget:
 				return exitcode.Usagef("leave out one of them", "--resume and --forget exclude each other")
+			case may.Force && !resume && !forget:
+				return exitcode.Usagef("add one of them", "--force goes with --resume or --forget")
 			}
 			guard, stopGuard, err := a.console.StartGuard()
 			if err != nil {
@@ -40,28 +47,36 @@ one side has, and exits with 4. "raftboard claims" shows the items that wait to 
 				return cli.Refused(err)
 			}
 			defer branch.Close()
-			act, did := branch.State, ""
-			if resume {
-				act, did = branch.Resume, "resumed"
-			} else if forget {
-				act, did = branch.Forget, "forgotten"
+			var state land.State
+			var did string
+			switch {
+			case resume:
+				state, err = branch.Resume(ctx, may)
+				did = "resumed"
+			case forget:
+				state, err = branch.Forget(ctx, may)
+				did = "forgotten"
+			default:
+				state, err = branch.State(ctx)
 			}
-			state, err := act(ctx)
 			if errors.Is(err, land.ErrWouldLandTwice) {
 				did = ""
 				a.console.WarnOfLoss("not resumed: %v", err)
 			} else if err != nil {
 				return cli.Refused(err)
 			}
-			return a.printLanding(args[0], did, state)
+			return a.printLanding(args[0], did, may, state)
 		})})
 	c.Flags().BoolVar(&resume, "resume", false, "go on from the branch as it is now; a deleted one begins again at HEAD")
 	c.Flags().BoolVar(&forget, "forget", false, "remove the tip from the board, and all saved work from the remote; the branch stays")
+	c.Flags().BoolVar(&may.MarkDone, "mark-done", false, "resume, and first mark as done the items that the branch already has, and those that they need")
+	c.Flags().BoolVar(&may.AcceptDropped, "accept-dropped", false, "resume, and let items run although the branch has lost what they build on")
+	c.Flags().BoolVar(&may.Force, "force", false, "resume or forget even in another repository than the workers', or if items would land twice")
 	return c
 }
 
 // printLanding shows a branch as it was before the command did something, if it did.
-func (a *app) printLanding(branch, did string, s land.State) error {
+func (a *app) printLanding(branch, did string, may land.Decisions, s land.State) error {
 	status, details := "behind", []string{"a worker moves the branch to the tip, or asks a person if the remote refuses"}
 	var cause, nextStep string
 	switch {
@@ -73,12 +88,20 @@ func (a *app) printLanding(branch, did string, s land.State) error {
 	case s.HoldsTip:
 		status, details = "ok", nil
 	}
+	resume := a.console.Hint("{landing-resume $branch}", branch)
 	if keys := s.OnlyOnBoard; len(keys) > 0 && status != "behind" {
 		details = append(details, "done, but not on the branch: "+strings.Join(keys, " "), a.console.Hint("  to do one again: {retry-done $key}", keys[0]))
+		if !may.AcceptDropped && status != "forgotten" {
+			details = append(details, "  items that build on them wait for that, or for: "+resume+" --accept-dropped")
+		}
 	}
 	if keys := s.OnlyOnBranch; len(keys) > 0 {
-		details = append(details, "on the branch, but not done on the board: "+strings.Join(keys, " "),
-			a.console.Hint("  before you resume, cancel each, or mark it as done in that order: {run --claim $key --wait 1m} -- true", keys[0]))
+		if details = append(details, "on the branch, but not done on the board: "+strings.Join(keys, " ")); status == "stopped" {
+			details = append(details, a.console.Hint("  to mark only one as done: {run --claim $key --wait 1m} -- true", keys[0]))
+		}
+	}
+	if len(s.MarkedDone) > 0 {
+		details = append(details, "marked as done, without their results: "+strings.Join(s.MarkedDone, " "))
 	}
 	text := render.Safe(branch) + "  " + status
 	if did == "" {
@@ -87,8 +110,12 @@ func (a *app) printLanding(branch, did string, s land.State) error {
 	for _, line := range details {
 		text += "\n" + render.Safe(line)
 	}
-	err := a.console.Out.Print(render.View{Text: text, Object: render.Obj("branch", branch, "status", status, "tip", s.Tip, "head", s.Head, "refs", s.Refs,
-		"cause", cause, "next_step", nextStep, "only_on_board", append([]string{}, s.OnlyOnBoard...), "only_on_branch", append([]string{}, s.OnlyOnBranch...))})
+	o := render.Obj("branch", branch, "status", status, "tip", s.Tip, "head", s.Head, "refs", s.Refs, "cause", cause, "next_step", nextStep,
+		"only_on_board", append([]string{}, s.OnlyOnBoard...), "only_on_branch", append([]string{}, s.OnlyOnBranch...))
+	if may.MarkDone {
+		o = append(o, render.Obj("marked_done", append([]string{}, s.MarkedDone...))...)
+	}
+	err := a.console.Out.Print(render.View{Text: text, Object: o})
 	if err == nil && status == "stopped" {
 		return &exitcode.Silent{Status: exitcode.State}
 	}

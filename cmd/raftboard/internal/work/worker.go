@@ -63,6 +63,7 @@ With --git BRANCH, started in a clone, CMD runs in a new work tree at the branch
 commits what CMD changed, runs --check on the newest tip, and completes the item and merges in one
 step. After a conflict or a failed check, the next attempt goes on with that work, and finds the
 conflicting files in RAFTBOARD_CONFLICTS. Work that does not land is saved; "raftboard why" says where.
+One item is checked at a time, unless you allow more with --parallel-checks.
 
 With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An

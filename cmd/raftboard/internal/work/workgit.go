@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
+	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
@@ -15,14 +17,21 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// maxParallelChecks bounds the load on the board, which each of them asks several times a second.
+const maxParallelChecks = 64
+
+var placeholder = regexp.MustCompile(`\{\w+\}`) // constant: in the template of a message
+
 func declareGitFlags(flags *pflag.FlagSet, git *land.Options) {
 	flags.StringVar(&git.Name, "git", "", "run CMD in a work tree of its own, and merge its changes into this `branch` as the item completes")
 	flags.StringVar(&git.Setup, "setup", "", "with --git, run this shell `command` in the work tree before CMD, and before each check")
 	flags.StringVar(&git.Check, "check", "", "with --git, merge only if this shell `command` passes on the result")
+	flags.IntVar(&git.ParallelChecks, "parallel-checks", 1, "with --check, check up to this many items at once across the workers, each on top of those ahead of it")
+	flags.StringVar(&git.CommitMessage, "commit-message", "", "with --git, the `template` of a commit's message, with {title} and {key}; CMD's own messages go first (default: the title)")
 }
 
 func checkGitFlags(flags *pflag.FlagSet, git land.Options) error {
-	for _, name := range []string{"git", "setup", "check"} {
+	for _, name := range []string{"git", "setup", "check", "parallel-checks", "commit-message"} {
 		switch {
 		case !flags.Changed(name):
 		case flags.Lookup(name).Value.String() == "": // as from a variable that is not set
@@ -32,6 +41,15 @@ func checkGitFlags(flags *pflag.FlagSet, git land.Options) error {
 		case flags.Changed("batch"):
 			return exitcode.Usagef("leave out --batch", "with --git, each item has a work tree and a commit of its own")
 		}
+	}
+	unknown := placeholder.FindString(strings.NewReplacer("{title}", "", "{key}", "").Replace(git.CommitMessage))
+	switch {
+	case unknown != "":
+		return exitcode.Usagef("use {title} and {key}", "--commit-message has no value for %s", unknown)
+	case git.ParallelChecks < 1 || git.ParallelChecks > maxParallelChecks:
+		return exitcode.Usagef("--parallel-checks 4", "--parallel-checks %d is not between 1 and %d", git.ParallelChecks, maxParallelChecks)
+	case git.ParallelChecks > 1 && git.Check == "":
+		return exitcode.Usagef("add --check 'make test'", "--parallel-checks goes with --check only")
 	}
 	return nil
 }
@@ -43,6 +61,8 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 	}
 	git.Board, git.Mask, git.ResumeHint = b, a.g.Mask, a.console.Hint("{landing-resume $branch}", git.Name)
 	git.OwnEnv = a.g.ConnectionEnv()
+	git.RedoHint = func(key string) string { return a.console.Hint("{retry-done $key}", key) }
+	git.WhyHint = func(key string) string { return a.console.Hint("{why $key}", key) }
 	return land.Open(ctx, git)
 }
 
@@ -50,6 +70,7 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git land.Options) (err error) {
 	// The board must not time the attempt, because the wait in line is not the item's fault.
 	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
+	git.Pattern, git.MaxAttempts = opts.Pattern, opts.MaxAttempts
 	git.Guard, git.Say, git.Warn = w.runner.Guard, w.display.say, w.display.sayLost
 	git.Draining, git.Aborted = w.claiming.Done(), w.aborted.Done()
 	if w.branch, err = w.openBranch(w.claiming, b, git); err != nil {

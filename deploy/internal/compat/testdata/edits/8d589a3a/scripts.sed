@@ -23,3 +23,6 @@ exec raftboard append findings/slow 1 --cite draft@1 --as scout
 # A release may now have a reason, and the delay of "Retry-After: 0". Refusing them failed the job's attempt.
 /^exits 2 raftboard release claims\/a --reason why$/d
 /^exits 2 raftboard release claims\/q --retry-after 0$/d
+
+# A refusal of the worker's own commit message no longer fails the attempt, but one of the agent's message does.
+s/^\(if test -e c; then git commit -qam 'feat: c'; else touch c\); fi$/\1; git add c; git commit -qm c; fi/

@@ -1,0 +1,219 @@
+package land
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/state"
+	"raftboard/internal/worker/landnote"
+)
+
+// This file decides whose fault a failure is. As a rule, it tries the same without the item's work.
+
+// These failures have not been judged yet.
+type (
+	checkFailed struct{ error }
+	pushFailed  struct {
+		error
+		commit, kind string // of the ref
+	}
+	conflict struct {
+		error
+		base  string
+		files []string
+	}
+)
+
+// These say what becomes of the work.
+type (
+	mendable    struct{ error } // the next attempt's command goes on with it
+	landsLater  struct{ error } // a later attempt only lands it
+	uncommitted struct{ error } // a later attempt commits and lands it
+)
+
+func (m mendable) Unwrap() error    { return m.error }
+func (u uncommitted) Unwrap() error { return u.error }
+
+func is[E error](err error) bool {
+	_, found := errors.AsType[E](err)
+	return found
+}
+
+// askAfter is how often an item is postponed for a failing tip before a person is asked.
+const askAfter = 3
+
+// blameCheck fails the attempt if the check passes without its work. Otherwise the slot must become free, because the
+// next item may be the one that mends the branch.
+func (a *attempt) blameCheck(ctx context.Context, failed candidate) error {
+	err := a.tree.clean(ctx, failed.base)
+	if err == nil {
+		err = a.check(ctx, short(failed.base)+" without this work")
+	}
+	if err == nil {
+		a.log("the check passes without this work, so the attempt fails")
+		return mendable{withIgnored(failed.failure, a.note.Ignored)}
+	}
+	bare, failsToo := errors.AsType[checkFailed](err)
+	if !failsToo {
+		return err
+	}
+	advice := "mend that with a push or an item"
+	if exit, is := errors.AsType[*job.ExitError](bare.error); is && (exit.Status == 126 || exit.Status == 127) { // the shell could not run a program
+		advice = "correct --check or --setup and start the worker again, or add the missing program"
+	}
+	problem := fmt.Errorf("the check fails on the tip %s of %s too, so %s: %w", short(failed.base), a.Name, advice, err)
+	a.tell(ctx, landnote.HeldUp, problem)
+	if from := a.note.From; from != nil && from.Postponed >= askAfter {
+		a.askForHelp(ctx, failed.base)
+	}
+	return landsLater{problem}
+}
+
+// withIgnored names the files that a check may have missed. It shortens the check's output, so that both fit into a reason.
+func withIgnored(failure error, ignored []string) error {
+	if len(ignored) == 0 {
+		return failure
+	}
+	const start, room = 44, 470
+	text, remark := failure.Error(), "; it ran without these new files, which Git ignores: "+cut(someOf(ignored), 80)
+	if excess := len(text) + len(remark) - room; excess > 0 {
+		text = strings.ToValidUTF8(text[:start]+"…"+text[start+excess:], "")
+	}
+	return errors.New(text + remark)
+}
+
+// askForHelp puts the note's problem to a person.
+func (a *attempt) askForHelp(ctx context.Context, id string) {
+	a.warn(ctx, a.ask(ctx, id, a.id.Key+" cannot land, because "+a.note.Problem))
+}
+
+// freeRaces is how often an item may conflict with others before that uses its attempts.
+const freeRaces = 2
+
+// blameConflict gives the attempt back if another item was only faster.
+func (a *attempt) blameConflict(ctx context.Context, met conflict) error {
+	once, err := a.runsOnlyOnce(ctx)
+	if err != nil {
+		return err
+	}
+	winner, err := a.clone.run(ctx, slices.Concat([]string{"--literal-pathspecs", "rev-list", "-1", "--full-history", "--grep=^" + itemTrailer + ": ",
+		a.tree.Commit + "^.." + met.base, "--"}, met.files[:min(len(met.files), maxFiles)], a.note.Files)...)
+	if err != nil {
+		return err
+	}
+	if a.takesTurn = true; once || winner == "" || a.lostRaces >= freeRaces {
+		return mendable{met.error}
+	}
+	a.lostRaces++
+	return mendable{client.RetryAfter(time.Millisecond, fmt.Errorf("%w; another item was faster, so this uses no attempt", met.error))}
+}
+
+// runsOnlyOnce tells whether the worker or the namespace allows one attempt. Such a command may not be safe to repeat.
+func (a *attempt) runsOnlyOnce(ctx context.Context) (bool, error) {
+	board, _, err := a.Board.Describe(ctx, client.ReadOptions{})
+	for _, space := range board.GetHead().GetSettings().GetNamespaces() {
+		if p, why := state.ParsePattern(space.Pattern); why == "" && p.Match(a.id.Key) && space.MaxAttempts == 1 {
+			return true, nil
+		}
+	}
+	return a.MaxAttempts == 1, err
+}
+
+// blamePush fails the attempt if a hook takes an empty commit but not the work, which may hold a secret or a file that is
+// too large. Waiting would never end that. It returns nil if the push works now.
+func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
+	try := func(commit string) error {
+		ref := a.refs() + a.id.refOf(failed.kind, commit)
+		if err := a.push(ctx, commit, ref); err != nil || commit == failed.commit {
+			return err
+		}
+		return a.clone.moveRefs(ctx, ":"+ref)
+	}
+	tryEmpty := func(message string) error {
+		commit, err := a.clone.commitTree(ctx, failed.commit+"^^{tree}", message, failed.commit+"^")
+		if err != nil {
+			return err
+		}
+		return try(commit)
+	}
+	q := a.clone.inquire(ctx)
+	message := q.messageOf(failed.commit)
+	if q.err != nil || tryEmpty(trialMessage) != nil {
+		return errors.Join(failed.error, q.err)
+	}
+	err := try(failed.commit)
+	if statusOf(err) != 1 && !errors.Is(err, client.ErrTimeLimit) {
+		return err
+	}
+	forMessage := !a.commandsMessage && statusOf(tryEmpty(message)) == 1
+	switch {
+	case tryEmpty(trialMessage) != nil:
+		return err
+	case forMessage:
+		return uncommitted{messageRefused{err}}
+	}
+	return mendable{err}
+}
+
+// messageRefused is what a hook or the server has said of a commit's message.
+type messageRefused struct{ error }
+
+// keepUncommitted hands over finished work that has no commit which could land.
+func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
+	t, from := a.tree, a.note.From
+	again := from != nil && from.FinishedFor != "" && from.Form == landnote.Uncommitted
+	if a.uncommitted = true; again { // it needs no second ref
+		t.InUse, t.Commit, t.Ref = false, from.Commit, from.Ref
+	} else if t.Commit != "" { // with its message, it could not leave this clone
+		commit, err := a.clone.commitTree(ctx, t.Commit+"^{tree}", savedSubject+a.id.Key, append([]string{t.Commit + "^"}, t.Merged...)...)
+		if a.warn(ctx, err); err == nil {
+			t.Commit, t.Ref = commit, a.ownRef()
+		}
+	}
+	if !is[messageRefused](problem) {
+		return a.handOver(ctx, problem)
+	}
+	const advice = "start the workers with a template that is accepted, such as --commit-message 'chore: {key}: {title}'"
+	held := fmt.Errorf("the worker's commit message is refused, so %s: %w", advice, problem)
+	a.tell(ctx, landnote.HeldUp, held)
+	postponed := a.handOver(ctx, held)
+	if !again && a.CommitMessage == "" && !a.landed.Load() && a.offered { // every further item would end here too
+		return fmt.Errorf("%w: %w", client.ErrStopWork, exitcode.Usagef(advice+"; the work then lands without another run", "the commit message for %s is refused", a.id.Key))
+	}
+	a.askForHelp(ctx, "message "+a.CommitMessage)
+	return postponed
+}
+
+// persist runs a step on finished work that has no commit yet. While Git fails without that work too, as on a full
+// disk or with a locked signing key, it waits and tries again.
+func (a *attempt) persist(ctx context.Context, step func(context.Context) error) error {
+	for n, unexplained := 0, 0; ; n++ {
+		limited, cancel := a.limited(ctx) // for the hooks
+		err := step(limited)
+		cancel()
+		ofGit := is[*gitError](err) || is[syscall.Errno](err) || is[*client.Error](err) || errors.Is(err, errNoProgress)
+		if !ofGit || is[mendable](err) || is[uncommitted](err) || ctx.Err() != nil {
+			return err
+		}
+		_, trouble := a.clone.trialCommit(ctx, a.tree.Start)
+		if trouble == nil {
+			_, trouble = a.newestHead(ctx)
+		}
+		if trouble == nil {
+			if unexplained++; unexplained == 3 {
+				return err
+			}
+			a.wait(ctx, 0)
+		} else if !a.waitThrough(ctx, n, err) {
+			return uncommitted{err}
+		}
+	}
+}

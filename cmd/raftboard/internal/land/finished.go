@@ -1,0 +1,158 @@
+package land
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/landnote"
+)
+
+// This file tells the board of finished work: first so that another worker could land it, and in the end as the result.
+
+// freeDeaths is how often a worker may die with saved work before that uses attempts. The check may be what kills them.
+const freeDeaths = 3
+
+func (a *attempt) ownRef() string { return a.refs() + workRefs + a.id.inRef() }
+
+// secure puts the commit and its result where the next claimant finds them if this worker dies. A refusal by the board or
+// the remote is no error yet, because landing meets it again and looks into it.
+func (a *attempt) secure(ctx context.Context) error {
+	t := a.tree
+	if err := errors.Join(a.describe(ctx, &a.note, t.Commit), t.save(ctx)); err != nil {
+		return err
+	}
+	err := a.offerFinished(ctx)
+	if err == nil {
+		err = a.pushFinished(ctx)
+	}
+	if a.secured = err == nil; a.secured {
+		a.note.Stage, a.note.Problem = landnote.Waiting, ""
+		return a.resumeReview(ctx, a.note.Next)
+	}
+	if a.note.Stage != landnote.HeldUp {
+		a.log("no other machine can land this work yet: %v", err)
+		a.tell(ctx, landnote.Waiting, nil)
+	}
+	return nil
+}
+
+// resumeReview keeps the offer. Until a command starts, the death of this worker uses no attempt.
+func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
+	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME, func(r *boardpb.Review) { r.RefundIfLost = work.Deaths < freeDeaths })
+}
+
+func (a *attempt) pushFinished(ctx context.Context) (err error) {
+	t := a.tree
+	if a.note.Commit, a.note.Ref, a.note.OnlyOn = t.Commit, t.Ref, client.ThisProcess().Host; a.clone.remote == "" {
+		return nil
+	}
+	var there map[string]string
+	if !t.InUse {
+		there, err = a.clone.remoteRefs(ctx, t.Ref)
+	}
+	if err == nil && there[""] != t.Commit {
+		a.note.Next.Unpushed = true
+		if err = a.resumeReview(ctx, a.note.Next); err == nil { // the push may take long, and a worker in this clone needs none
+			err = a.sideHooks.run(func() error { return a.push(ctx, t.Commit, t.Ref) })
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if a.note.OnlyOn, a.note.Next.Unpushed, t.shared = "", false, t.Commit; t.InUse {
+		a.passingRefs[t.Ref] = true
+	}
+	return nil
+}
+
+// nextWork is what the next attempt goes on with.
+func (a *attempt) nextWork() *landnote.Work {
+	return &landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit, Attached: hashOfFiles(a.done.Attachments), LostRaces: a.lostRaces, TakesTurn: a.takesTurn}
+}
+
+// offerFinished gives the board the result, and notes that the command need not run again.
+func (a *attempt) offerFinished(ctx context.Context) error {
+	for !a.offered {
+		op := &boardpb.Complete{Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.done.Attachments}
+		err := a.insist(ctx, func() error { return a.offer(ctx, op) })
+		if a.offered = err == nil; err != nil && !a.dropMissingCite(err) {
+			return err
+		}
+	}
+	next := a.nextWork()
+	if from := a.note.From; from != nil {
+		next.Postponed, next.Deaths = from.Postponed, from.Deaths
+	}
+	if a.uncommitted {
+		next.Form = landnote.Uncommitted
+	} else if len(a.tree.Merged) > 0 {
+		next.Form = landnote.Merge
+	}
+	next.FinishedFor, next.Ignored = a.taskHash()+next.Form, a.note.Ignored
+	a.note.Next = next
+	return nil
+}
+
+// handOver postpones an item whose work is finished. Its next claimant only has to land it.
+func (a *attempt) handOver(ctx context.Context, problem error) error {
+	if err := a.offerFinished(ctx); err != nil {
+		return err
+	}
+	a.note.Next.Postponed++
+	return client.RetryAfter(pause(a.note.Next.Postponed, 2*time.Minute), problem)
+}
+
+// offer needs a review that has begun, or it would complete the item.
+func (a *attempt) offer(ctx context.Context, op *boardpb.Complete) error {
+	op.Key, op.Generation = a.id.Key, a.id.Generation
+	return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Complete{Complete: op}}}))
+}
+
+// complete is the one step that decides. The commit is "" if the item changes no file.
+func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*boardpb.TxnOp) error {
+	note := landnote.Note{Branch: a.Name, Stage: landnote.Unchanged, Ignored: a.note.Ignored}
+	if commit != "" {
+		note.Stage, note.Commit, note.Files, note.FilesChanged = landnote.Landed, commit, a.note.Files, a.note.FilesChanged
+	}
+	ops := append([]*boardpb.TxnOp{a.id.review(boardpb.ReviewStep_REVIEW_STEP_END, note)}, moveTip...)
+	err := a.insist(ctx, func() error {
+		err := accepted(a.Lease.CompleteAfter(ctx, ops, a.done, a.cites))
+		a.inDoubt = a.inDoubt || err != nil && !isFinal(err) && !errors.Is(err, errTipMoved)
+		return err
+	})
+	if err == nil || a.inDoubt && a.stored(ctx, commit) {
+		a.landed.CompareAndSwap(false, commit != "")
+		return nil
+	}
+	if a.dropMissingCite(err) {
+		return a.complete(ctx, commit, moveTip...)
+	}
+	if errors.Is(err, client.ErrTooLarge) {
+		return client.Permanent(fmt.Errorf("the board refused the result: %w", err))
+	}
+	return err
+}
+
+// dropMissingCite tells whether the result is worth sending again.
+func (a *attempt) dropMissingCite(err error) bool {
+	if refused, is := errors.AsType[*client.Error](err); is {
+		var i int
+		if n, _ := fmt.Sscanf(refused.Result.GetField(), "cites/%d", &i); n == 1 && i < len(a.cites) {
+			a.log("the result cited %s, which the board no longer has", a.cites[i])
+			a.cites = slices.Delete(a.cites, i, i+1)
+			return true
+		}
+	}
+	return false
+}
+
+// stored tells whether the item was completed with this commit.
+func (a *attempt) stored(ctx context.Context, commit string) bool {
+	item, err := a.readItem(context.WithoutCancel(ctx), a.id.Key)
+	return err == nil && a.id.completed(item.Lease) && a.id.noteIn(item.Review).Commit == commit
+}

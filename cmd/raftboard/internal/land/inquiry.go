@@ -1,0 +1,91 @@
+package land
+
+import (
+	"context"
+	"strings"
+)
+
+// inquiry runs a series of Git commands whose answers lead to one decision. After the first error it runs no more, and
+// gives empty answers. So whoever acts on the answers looks at err first.
+type inquiry struct {
+	git git
+	ctx context.Context
+	err error
+}
+
+func (g git) inquire(ctx context.Context) *inquiry { return &inquiry{git: g, ctx: ctx} }
+
+// run returns a command's output.
+func (q *inquiry) run(args ...string) (out string) {
+	if q.err == nil {
+		if out, q.err = q.git.run(q.ctx, args...); q.err == nil {
+			return out
+		}
+	}
+	return ""
+}
+
+// lookUp is run for a command that exits with 1 if there is no answer.
+func (q *inquiry) lookUp(args ...string) (out string) {
+	if q.err == nil {
+		if out = q.run(args...); statusOf(q.err) == 1 {
+			q.err = nil
+		}
+	}
+	return out
+}
+
+// fields runs a command that ends each of its fields with a NUL.
+func (q *inquiry) fields(args ...string) []string { return splitAtNUL(q.run(args...)) }
+
+// objectOf returns "" if the repository has no such object.
+func (q *inquiry) objectOf(name string) string {
+	return q.lookUp("rev-parse", "--quiet", "--verify", name)
+}
+
+func (q *inquiry) commitOf(name string) string { return q.objectOf(name + "^{commit}") }
+
+func (q *inquiry) messageOf(commit string) string {
+	return strings.TrimSpace(q.run("log", "-1", "--format=%B", commit, "--"))
+}
+
+// contains tells whether a commit is in the history of another. One that the repository lacks is in none.
+func (q *inquiry) contains(history, commit string) bool {
+	if history == commit || q.err != nil {
+		return q.err == nil
+	}
+	err := q.git.do(q.ctx, "merge-base", "--is-ancestor", commit, history)
+	if err != nil && statusOf(err) != 1 && q.commitOf(commit) != "" && q.commitOf(history) != "" {
+		q.err = err
+	}
+	return err == nil
+}
+
+// refMove is an entry of a reflog.
+type refMove struct{ to, how string }
+
+// movesOf lists the newest first.
+func (q *inquiry) movesOf(ref string) (moves []refMove) {
+	if q.commitOf(ref) == "" {
+		return nil
+	}
+	for line := range strings.Lines(q.run("log", "--walk-reflogs", "--format=%H %gs", ref, "--")) {
+		to, how, _ := strings.Cut(strings.TrimSpace(line), " ")
+		moves = append(moves, refMove{to, how})
+	}
+	return moves
+}
+
+// These are for a single question.
+
+func (g git) commitOf(ctx context.Context, name string) (string, error) {
+	q := g.inquire(ctx)
+	commit := q.commitOf(name)
+	return commit, q.err
+}
+
+func (g git) contains(ctx context.Context, history, commit string) (bool, error) {
+	q := g.inquire(ctx)
+	found := q.contains(history, commit)
+	return found, q.err
+}

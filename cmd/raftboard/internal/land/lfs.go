@@ -1,0 +1,46 @@
+package land
+
+import (
+	"context"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// uploadLargeFiles does what the pre-push hook of Git LFS does. Where husky or the user owns that hook, LFS has none,
+// and other machines could not check out the commit.
+func (c *clone) uploadLargeFiles(ctx context.Context, commit string) error {
+	if !c.hasLFS || c.remote == "" || !exists(filepath.Join(c.shared, "lfs", "objects")) {
+		return nil
+	}
+	g := c.with("lfs.allowIncompletePush=true") // this clone need not have the files of other machines
+	g.silence = hookSilence
+	return g.do(ctx, "lfs", "push", c.remote, commit)
+}
+
+// smallFile is "" for anything but a small regular file.
+func (t *tree) smallFile(name string) string {
+	name = filepath.Join(t.Dir, name)
+	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() > 2048 {
+		return ""
+	}
+	content, _ := os.ReadFile(name) // Git reports a file that cannot be read
+	return string(content)
+}
+
+// constant: a hook as Git LFS writes it.
+var lfsHook = regexp.MustCompile(`^#!/bin/sh\ncommand -v git-lfs .*\ngit lfs ([a-z-]+) "\$@"\n?$`)
+
+// isLFSHook finds the hooks that LFS installs whenever Git runs it. With a relative core.hooksPath, they go into the tree.
+func (t *tree) isLFSHook(name string) bool {
+	base := path.Base(name)
+	return (base == "pre-push" || strings.HasPrefix(base, "post-")) && lfsHook.MatchString(t.smallFile(name))
+}
+
+// isMergedPointer finds a large file whose two pointers Git has merged as text. LFS would store that text as the file.
+func (t *tree) isMergedPointer(name string) bool {
+	text := t.smallFile(name)
+	return strings.HasPrefix(text, "version https://git-lfs.") && strings.Count(text, "\noid sha256:") > 1
+}

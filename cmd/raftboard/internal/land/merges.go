@@ -1,0 +1,119 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// findMerged lists the newest commits in a range that a branch of the remote has. They stay parents of the work, or
+// Git would meet their conflicts again. The clone's own refs prove nothing, because a command can write them.
+func (a *attempt) findMerged(ctx context.Context, commits []string) (merged []string, err error) {
+	branches := mirror(a.home) + filepath.Base(a.tree.Dir) + "/"
+	if err := a.clone.fetch(ctx, "+refs/heads/*:"+branches+"*"); err != nil {
+		return nil, err
+	}
+	q := a.tree.git.inquire(ctx)
+	private := strings.Fields(q.run(slices.Concat([]string{"rev-list"}, commits, []string{"--not", "--glob=" + branches, "--"})...))
+	var older []string
+	for line := range strings.Lines(q.run(slices.Concat([]string{"rev-list", "--parents"}, commits, []string{"--"})...)) {
+		if family := strings.Fields(line); !slices.Contains(private, family[0]) {
+			merged, older = append(merged, family[0]), append(older, family[1:]...)
+		}
+	}
+	return without(merged, older), cmp.Or(q.err, a.clone.deleteRefs(ctx, branches))
+}
+
+func isMerge(move refMove) bool {
+	return strings.HasPrefix(move.how, "merge") || strings.HasPrefix(move.how, "pull")
+}
+
+// adoptMerged takes the further parents of saved work.
+func (t *tree) adoptMerged(ctx context.Context, commit string) error {
+	parents, err := t.git.run(ctx, "rev-parse", commit+"^@")
+	_, further, _ := strings.Cut(parents, "\n")
+	t.Merged = strings.Fields(further)
+	return err
+}
+
+// earlierMerge is what earlier work had merged.
+type earlierMerge struct {
+	parents []string
+	brought map[string][]string // the lines of its patch that came from those, by file
+}
+
+// patchLines lists by file what a diff adds and removes. One line stands for a file that has no such lines.
+func patchLines(q *inquiry, command ...string) map[string][]string {
+	files := map[string][]string{}
+	for patch := range strings.SplitSeq("\n"+q.run(append(command, "--patch", "--unified=0", "--no-renames", "--full-index", "--")...), "\ndiff --git ") {
+		name, rest, found := strings.Cut(patch, "\n")
+		if _, hunks, isText := strings.Cut(rest, "\n@@"); isText {
+			files[name] = slices.DeleteFunc(strings.Split(hunks, "\n")[1:], func(line string) bool { return strings.HasPrefix(line, "@@") })
+		} else if found && name != "" {
+			files[name] = []string{rest}
+		}
+	}
+	return files
+}
+
+// common also drops repeats.
+func common(some, others []string) []string { return without(some, without(some, others)) }
+
+func (t *tree) noteEarlierMerge(ctx context.Context) error {
+	m, q := earlierMerge{t.Merged, map[string][]string{}}, t.git.inquire(ctx)
+	for _, parent := range m.parents {
+		theirs := patchLines(q, "diff-tree", cmp.Or(q.lookUp("merge-base", t.Start, parent), t.Start), parent)
+		for name, lines := range patchLines(q, "diff-index", "--cached", t.Start) {
+			if m.brought[name] = common(lines, theirs[name]); theirs[name] == nil {
+				delete(m.brought, name)
+			} else if len(m.brought[name]) == 0 { // the resolution of a conflict has rewritten them
+				m.brought[name] = without(lines, nil)
+			}
+		}
+	}
+	t.earlierMerge = m
+	return q.err
+}
+
+// keepEarlierMerge keeps those parents unless the command has thrown most of their changes away. Git would take that for a
+// revert, and remove the changes from their own branch at the next merge.
+func (a *attempt) keepEarlierMerge(ctx context.Context) error {
+	t, m, q := a.tree, a.tree.earlierMerge, a.tree.git.inquire(ctx)
+	if len(m.parents) == 0 {
+		return nil
+	}
+	now, undone := patchLines(q, "diff-index", "--cached", t.Start), 0
+	for name, lines := range m.brought {
+		if 2*len(without(lines, now[name])) > len(lines) {
+			undone++
+		}
+	}
+	if 2*undone > len(m.brought) && q.err == nil {
+		a.log("the command has undone most of what the earlier attempt had merged, so that merge does not land")
+		return nil
+	}
+	for _, parent := range m.parents {
+		if !slices.ContainsFunc(t.Merged, func(newer string) bool { return q.contains(newer, parent) }) && q.err == nil {
+			t.Merged = append(t.Merged, parent)
+		}
+	}
+	return q.err
+}
+
+// beginMerge makes the next "git commit" a merge, if the work is one.
+func (t *tree) beginMerge() error {
+	if len(t.Merged) == 0 {
+		return nil
+	}
+	return cmp.Or(os.WriteFile(t.own("MERGE_HEAD"), []byte(strings.Join(t.Merged, "\n")+"\n"), 0o666), os.WriteFile(t.own("MERGE_MODE"), []byte("no-ff"), 0o666))
+}
+
+// cameByMerge tells whether a merged branch has the file as the change leaves it.
+func (t *tree) cameByMerge(q *inquiry, c change) bool {
+	return slices.ContainsFunc(slices.Concat(t.Merged, t.earlierMerge.parents), func(parent string) bool {
+		return strings.HasSuffix(c.after, " "+q.objectOf(parent+":"+c.path))
+	})
+}

@@ -1,0 +1,79 @@
+package land
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const itemTrailer, generationTrailer = "Raftboard-Item", "Raftboard-Generation"
+
+// constant: that trailer in a message, any one trailer, and the trailers with which a message ends.
+var (
+	generationLine = regexp.MustCompile(`(?m)^` + generationTrailer + `: \d+$`)
+	trailerForm    = regexp.MustCompile(`\n([A-Za-z0-9-]+|BREAKING CHANGE): .*(\n[ \t]+\S.*)*`)
+	lastTrailers   = regexp.MustCompile(`(` + trailerForm.String() + `)+$`)
+)
+
+// titleOf is the first line of an item's text.
+func titleOf(input []byte) string {
+	var text string
+	var fields struct{ Title, Summary, Task string }
+	if json.Unmarshal(input, &text) != nil {
+		_ = json.Unmarshal(input, &fields) // other values have no title
+	}
+	line, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(text, fields.Title, fields.Summary, fields.Task)), "\n")
+	return line
+}
+
+// fillTemplate shortens the title so that the subject has at most 72 characters, if the template leaves room.
+func fillTemplate(template, key, title string) string {
+	if title = plainText(title); template == "" {
+		return cut(title, 72)
+	}
+	fill := func(title string) string {
+		return strings.NewReplacer("{key}", key, "{title}", title).Replace(template)
+	}
+	subject, _, _ := strings.Cut(fill(""), "\n")
+	title = cmp.Or(strings.TrimRight(title, "."), "complete "+key) // common rules refuse a full stop
+	return fill(cut(title, max(72-utf8.RuneCountInString(subject), 20)))
+}
+
+// plainText keeps a text from passing for the trailers of another item.
+func plainText(text string) string {
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
+		return strings.Contains(strings.ToLower(line), strings.ToLower(itemTrailer)) || strings.HasPrefix(line, generationTrailer)
+	})
+	return strings.TrimSpace(strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) && c != '\n' && c != '\t' {
+			return ' '
+		}
+		return c
+	}, strings.Join(lines, "\n")))
+}
+
+// message joins several into one. Their trailers go into its last paragraph, because Git looks nowhere else.
+func message(id attemptID, texts ...string) string {
+	var body strings.Builder
+	var trailers []string
+	for _, text := range texts {
+		text = plainText(text)
+		end := lastTrailers.FindString(text)
+		trailers = append(trailers, trailerForm.FindAllString(strings.ReplaceAll(end, "\nBREAKING CHANGE", "\nBREAKING-CHANGE"), -1)...) // Git allows no space
+		body.WriteString(strings.TrimSpace(strings.TrimSuffix(text, end)) + "\n\n")
+	}
+	return fmt.Sprintf("%s\n%s\n%s: %s\n%s: %d\n", cmp.Or(strings.TrimSpace(body.String()), "Complete "+id.Key), strings.Join(without(trailers, nil), ""),
+		itemTrailer, id.Key, generationTrailer, id.Generation)
+}
+
+func cut(text string, characters int) string {
+	if all := []rune(text); len(all) > characters {
+		return string(all[:characters-1]) + "…"
+	}
+	return text
+}

@@ -1,0 +1,173 @@
+package land
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/testing/planted"
+	wirepb "raftboard/transport/pb"
+)
+
+// The line is made of locks. An attempt that checks alone locks the line's whole path. With parallel checks, each locks a
+// path of its own below that, and the generations of these locks give their order. So the board keeps the two kinds apart,
+// and takes a dead worker out of the line.
+//
+// All this only saves checks. Whatever locks and notes say, a commit lands only if the branch has its parent.
+
+func (b *Branch) linePath() string { return ".git/landing/" + b.Name }
+
+func isWithin(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+const lineEvery = 100 * time.Millisecond
+
+func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
+	path := a.linePath()
+	if a.ParallelChecks > 1 {
+		path += "/" + a.id.inRef()
+	}
+	for opts := (client.LockOptions{Duration: a.Lease.Duration()}); ; opts.Wait = client.MaxWait {
+		if lock, busy, err := a.tryLock(ctx, a.linePath(), []string{path}, opts); !busy {
+			return lock, err
+		}
+	}
+}
+
+// tryLock is for paths within dir. If somebody has locked all paths, it returns no lock and is not busy. Such a lock keeps
+// others off the files, and must not stop landing.
+func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts client.LockOptions) (_ *client.Lock, busy bool, _ error) {
+	opts.Literal = true
+	lock, res, err := a.Lease.Loop().Lock(ctx, paths, opts)
+	return lock, lock == nil && err == nil && res.Field != boardpb.FieldDeadlock && (len(res.Locks) == 0 || isWithin(res.Locks[0].Path, dir)), err
+}
+
+// locksWithin lists the locks within dir that overlap some paths, the oldest first.
+func (b *Branch) locksWithin(ctx context.Context, dir string, paths ...string) (locks []*boardpb.PathLock, err error) {
+	for q := (&wirepb.LocksQuery{Paths: paths}); ; {
+		page, _, err := b.Board.Locks(ctx, q, client.ReadOptions{})
+		if locks, q.After = append(locks, page.GetLocks()...), page.GetNext(); q.After == "" {
+			slices.SortFunc(locks, func(x, y *boardpb.PathLock) int { return cmp.Compare(x.Generation, y.Generation) })
+			return slices.DeleteFunc(locks, func(l *boardpb.PathLock) bool { return !isWithin(l.Path, dir) }), err
+		}
+	}
+}
+
+func (b *Branch) readLine(ctx context.Context) ([]*boardpb.PathLock, error) {
+	return b.locksWithin(ctx, b.linePath(), b.linePath())
+}
+
+// inTrain tells whether others may be checked at the same time.
+func (a *attempt) inTrain() bool { return a.lock != nil && a.ParallelChecks > 1 }
+
+// position is what an attempt has ahead of it in the line.
+type position struct {
+	first       bool      // all who are ahead stand aside
+	predecessor attemptID // otherwise, the nearest who does not
+	commit      string    // that the predecessor proposes, if it does yet
+	tooFarBy    int       // how many must leave before this attempt may check
+}
+
+var errOutOfLine = errors.New("the place in the line has run out")
+
+func (a *attempt) readPosition(ctx context.Context) (position, error) {
+	if !a.inTrain() {
+		return position{first: true}, nil
+	}
+	line, err := a.readLine(ctx)
+	place := slices.IndexFunc(line, func(l *boardpb.PathLock) bool { return l.Generation == a.lock.Generation() })
+	switch {
+	case err != nil || place < 0:
+		return position{}, cmp.Or(err, errOutOfLine)
+	case place >= a.ParallelChecks:
+		return position{tooFarBy: place + 1 - a.ParallelChecks}, nil
+	}
+	for _, lock := range slices.Backward(line[:place]) {
+		kind, id := parseAttemptRef(a.refs() + checkRefs + strings.TrimPrefix(lock.Path, a.linePath()+"/"))
+		if kind == "" {
+			continue
+		}
+		item, err := a.readItem(ctx, id.Key)
+		switch note := id.noteIn(item.GetReview()); {
+		case err != nil:
+			return position{}, err
+		case id.holds(item.Lease) && !note.Aside:
+			return position{predecessor: id, commit: note.Proposed}, nil
+		case id.completed(item.Lease) && note.Commit != "": // it is moving the branch
+			return position{predecessor: id, commit: note.Commit}, nil
+		}
+	}
+	return position{first: true}, nil
+}
+
+// followUntilFirst keeps the candidate on top of what the predecessor proposes.
+func (a *attempt) followUntilFirst(ctx context.Context) error {
+	for missing := ""; ; {
+		var p position
+		err := a.insist(ctx, func() (err error) {
+			p, err = a.readPosition(ctx)
+			return err
+		})
+		if err != nil || p.first {
+			return err
+		}
+		if p.commit == "" || p.commit == a.candidate.base || p.commit == missing || planted.Bug("M65") && a.candidate.movesTip() {
+			if concurrent.Sleep(ctx, min(time.Duration(1+2*p.tooFarBy)*lineEvery, watchEvery)) != nil {
+				return context.Cause(ctx)
+			}
+			continue
+		}
+		v, err := a.look(ctx)
+		if err != nil {
+			return err
+		}
+		// The check runs that commit's code, so it must come from somebody who may push, and not just write to the board.
+		if v.refs[p.predecessor.refOf(checkRefs, p.commit)] != p.commit {
+			missing = p.commit
+		} else if err := a.makeCandidate(ctx, p.commit, p.commit); err != nil {
+			return err
+		}
+	}
+}
+
+var errOutdated = errors.New("the line ahead of this item has changed")
+
+// whileBehind returns a context that ends once the attempt no longer comes right after a commit, which is first what its
+// predecessor proposes and then the tip.
+func (a *attempt) whileBehind(ctx context.Context, commit string) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for a.inTrain() && !planted.Bug("M65") && concurrent.Sleep(ctx, 2*lineEvery) == nil {
+			p, err := a.readPosition(ctx)
+			if p.first {
+				var t tip
+				t, err = a.readTip(ctx)
+				p.commit = t.Commit
+			}
+			if err == nil && p.commit != commit || errors.Is(err, errOutOfLine) { // the check goes on through an outage
+				cancel(errOutdated)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil); <-stopped }
+}
+
+// propose lets those behind build on a commit that has not been checked yet.
+func (a *attempt) propose(ctx context.Context, commit string) error {
+	if !a.inTrain() {
+		return nil
+	}
+	ref := a.refs() + a.id.refOf(checkRefs, commit)
+	err := a.push(ctx, commit, ref)
+	if err == nil {
+		a.note.Proposed, a.passingRefs[ref] = commit, true
+	}
+	return err
+}
