@@ -40,8 +40,9 @@ install_tools() {
   TEST_PYTHON=$(python_tools >&2 && command -v python)
   TEST_NODE=$(python_tools >&2 && command -v node)
   TEST_NODE_MODULES=$(python_tools >&2 && npm_tools ui >&2 && echo "$node_modules")
-  export TEST_PYTHON TEST_NODE TEST_NODE_MODULES
-  hash ip curl jq perl 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl jq perl
+  TEST_HUSKY=$(python_tools >&2 && npm_tools husky >&2 && echo "$node_modules/husky")
+  export TEST_PYTHON TEST_NODE TEST_NODE_MODULES TEST_HUSKY
+  hash ip curl jq perl git-lfs 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl jq perl git-lfs
 }
 
 case ${1:-} in

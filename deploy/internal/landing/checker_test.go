@@ -31,15 +31,8 @@ func (e *evidence) recorded(kind string, words ...string) bool {
 	return slices.ContainsFunc(e.journal[kind], func(line []string) bool { return slices.Equal(line, words) })
 }
 
-// resultOf is the file of the attempt that completed an item.
-func (e *evidence) resultOf(key string) string {
-	for _, attempt := range e.done {
-		if keyOf(attempt) == key {
-			return "attempts/" + attempt
-		}
-	}
-	return "a result of " + key
-}
+// resultOf is the file of the attempt whose output is an item's result. A later attempt may have landed it.
+func (e *evidence) resultOf(key string) string { return "attempts/" + e.results[key] }
 
 func (e *evidence) judgeCompletions(v verdict) {
 	var landed []string
@@ -69,8 +62,8 @@ func (e *evidence) judgeBranch(v verdict) {
 			v.require(slices.Contains(e.files, file), "kept", "%s of %s is gone, though nobody removes files", file, c.id)
 			v.require(!slices.Contains([]string{"built", "ignored", "untracked"}, file), "stray", "%s commits the file %s", c.id, file)
 			if attempt, found := strings.CutPrefix(file, "attempts/"); found {
-				// A later attempt goes on with work that had a conflict or failed the check.
-				mayLand := e.endings[attempt] == "complete" || e.endings[attempt] == "fail" && !e.recorded("gave-up", attempt)
+				// A later attempt goes on with finished work that had a conflict, failed the check or lost its worker.
+				mayLand := e.endings[attempt] != "cancel" && e.recorded("finished", attempt)
 				v.require(mayLand && keyOf(attempt) == keyOf(c.attempt), "fenced",
 					"%s (%s) has the work of %s, which ended with %q", c.id, c.attempt, attempt, e.endings[attempt])
 			}
@@ -96,7 +89,7 @@ func (e *evidence) judgeAttempts(v verdict) {
 
 func (e *evidence) judgeLeftovers(v verdict) {
 	for ref := range e.refs {
-		v.require(!strings.Contains(ref, "/land/"), "tidy", "the remote still has %s", ref)
+		v.require(!strings.Contains(ref, "/land/") && !strings.Contains(ref, "/check/"), "tidy", "the remote still has %s", ref)
 	}
 	v.require(len(e.journal["tree"]) == 0, "tidy", "work trees are left: %v", e.journal["tree"])
 	for _, line := range e.journal["before"] {

@@ -16,6 +16,7 @@ type evidence struct {
 	endings map[string]string     // by attempt: the kind of the event that ended it
 	done    []string              // the attempts that completed, in the feed's order
 	needs   map[string][]string   // by key, for every item
+	results map[string]string     // by key: the attempt that has printed it
 	named   map[string]landing    // by attempt: what "raftboard why" says
 	commits []commit              // of the branch, parents first
 	files   []string              // of its last commit
@@ -57,7 +58,7 @@ func gather(t *testing.T, workstation *machines.Machine, board string) *evidence
 	}
 	e := &evidence{
 		endings: map[string]string{}, needs: map[string][]string{}, named: map[string]landing{},
-		refs: map[string][]string{}, journal: map[string][][]string{},
+		refs: map[string][]string{}, journal: map[string][][]string{}, results: map[string]string{},
 		files:  strings.Fields(output("git ls-tree -r --name-only agents")),
 		tips:   strings.Fields(output("git reflog --format=%H agents")),
 		marked: strings.Fields(output("git log -m -s --format=%H -G'^(<{7}|={7}|>{7})' agents")),
@@ -84,6 +85,10 @@ func gather(t *testing.T, workstation *machines.Machine, board string) *evidence
 		for _, l := range decode[item](t, output("raftboard why -o json "+it.Key))[0].Landings {
 			e.named[attemptOf(it.Key, l.Generation)] = l
 		}
+	}
+
+	for _, it := range decode[struct{ Key, Result string }](t, output("raftboard results 'claims/*' -o jsonl")) {
+		e.results[it.Key] = it.Result
 	}
 
 	log := output("git log --reverse --topo-order --name-only --no-renames agents " +

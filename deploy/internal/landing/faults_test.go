@@ -33,6 +33,12 @@ func prepare(t *testing.T, n *machines.Network, workers ...string) *machines.Mac
 // play runs a script of testdata on a board of its own.
 func play(t *testing.T, workstation *machines.Machine, board, script string, patience time.Duration) *evidence {
 	t.Helper()
+	runScript(t, workstation, board, script, patience)
+	return gather(t, workstation, board)
+}
+
+func runScript(t *testing.T, workstation *machines.Machine, board, script string, patience time.Duration) {
+	t.Helper()
 	t.Cleanup(func() {
 		if t.Failed() {
 			logs, _ := workstation.Try(fmt.Sprintf("tail -n 25 /run/%[1]s.log /run/%[1]s/*.log; raftboard watch -b %[1]s --from 1 --no-follow | tail -n 40", board))
@@ -48,7 +54,6 @@ func play(t *testing.T, workstation *machines.Machine, board, script string, pat
 	if err != nil || status != "0\n" {
 		t.Fatalf("%s ended with %s (%v)", script, strings.TrimSpace(status), err)
 	}
-	return gather(t, workstation, board)
 }
 
 func wantClean(t *testing.T, e *evidence, items int) {
@@ -58,6 +63,17 @@ func wantClean(t *testing.T, e *evidence, items int) {
 	}
 	for rule, violations := range e.judge() {
 		t.Errorf("%s: %s", rule, strings.Join(violations, "\n"))
+	}
+}
+
+var stepsOfFinishedWork = []string{"land.secured", "land.locked", "land.proposed", "check", "land.checked", "land.pushed", "land.completed", "land.published"}
+
+// wantOneRun wants finished work to outlast its worker.
+func wantOneRun(t *testing.T, e *evidence, fault, step string) {
+	t.Helper()
+	again := slices.ContainsFunc(e.journal["wrote"], func(line []string) bool { return keyOf(line[0]) == "claims/a" && line[0] != "a@1" })
+	if again && fault != "cancel" && fault != "fail" && slices.Contains(stepsOfFinishedWork, step) {
+		t.Errorf("the agent ran again: %v", e.journal["wrote"])
 	}
 }
 
@@ -81,32 +97,52 @@ func TestAFaultAtEachStep(t *testing.T) {
 	}
 	var cases sync.WaitGroup
 	defer cases.Wait()
-	start := func(name, args string, want func(*testing.T, *evidence)) {
+	start := func(name, script, args string, want func(*testing.T, *evidence)) {
 		machine := <-idle
 		cases.Go(func() {
 			defer func() { idle <- machine }()
 			t.Run(name, func(t *testing.T) {
-				want(t, play(t, workstation, strings.ToLower(name), "step.sh "+machine+" "+args, 3*time.Minute))
+				want(t, play(t, workstation, strings.ToLower(name), script+" "+machine+" "+args, 3*time.Minute))
 			})
 		})
 	}
 
 	for _, fault := range []string{"cut-off", "suspend", "kill", "cancel"} {
 		for _, step := range append(table.LandingPoints(), "start", "setup", "agent", "commit-hook", "check", "branch-push") {
-			start(fault+"-"+step, fault+" "+step, func(t *testing.T, e *evidence) {
+			start(fault+"-"+step, "step.sh", fault+" "+step, func(t *testing.T, e *evidence) {
 				wantClean(t, e, 2)
 				if !slices.Contains([]string{"start", "land.completed", "branch-push", "land.published"}, step) && e.endings["a@1"] == "complete" {
 					t.Error("the attempt completed in spite of the fault")
 				}
+				wantOneRun(t, e, fault, step)
 			})
 		}
 	}
-	start("M63", "kill land.pushed M63", func(t *testing.T, e *evidence) {
+	inTrain := func(fault, step string) {
+		start("train-"+fault+"-"+step, "train.sh", fault+" "+step, func(t *testing.T, e *evidence) {
+			wantClean(t, e, 3)
+			if wantOneRun(t, e, fault, step); e.endings["front@1"] != "complete" || e.endings["back@1"] != "complete" {
+				t.Errorf("the fault has cost another item an attempt: %v", e.endings)
+			}
+		})
+	}
+	for _, fault := range []string{"suspend", "kill", "cancel"} {
+		for _, step := range stepsOfFinishedWork {
+			inTrain(fault, step)
+		}
+	}
+	inTrain("fail", "check")
+	start("M65", "train.sh", "fail check M65", func(t *testing.T, e *evidence) {
+		if v := e.judge(); v["checked"] == nil || v["fenced"] == nil {
+			t.Errorf("an item that lands on a failed one must break the rules checked and fenced, but the verdict is %v", v)
+		}
+	})
+	start("M63", "step.sh", "kill land.pushed M63", func(t *testing.T, e *evidence) {
 		if v := e.judge(); v["once"] == nil || v["fenced"] == nil {
 			t.Errorf("a worker that pushes first must break the rules once and fenced, but the verdict is %v", v)
 		}
 	})
-	start("spoiled", "suspend land.checked", func(t *testing.T, _ *evidence) {
+	start("spoiled", "step.sh", "suspend land.committed", func(t *testing.T, _ *evidence) {
 		// Each rule must object to one spoiled fact of a real run.
 		for rule, spoil := range map[string]func(*evidence){
 			"once":     func(e *evidence) { e.commits = e.commits[:len(e.commits)-1] },
@@ -132,14 +168,33 @@ func TestAFaultAtEachStep(t *testing.T) {
 	})
 }
 
-// With ITEMS=200, it runs 20 agents.
-func TestATeamOnThreeMachinesLandsEveryItemOnce(t *testing.T) {
+// sizeOfTeam gives 10 workers, or 20 agents, for ITEMS=200.
+func sizeOfTeam(t *testing.T) (items, workers int) {
 	items, err := strconv.Atoi(cmp.Or(os.Getenv("ITEMS"), "40"))
 	if err != nil || items < 40 || items%20 != 0 {
 		t.Fatal("set ITEMS to a multiple of 20, and to at least 40")
 	}
+	return items, min(max(items/20, 3), 10)
+}
+
+// The script checks the repository, and fails if a worker exits for a parked item.
+func TestTwoDaysInARepositoryWithLFSHooksAndALockFile(t *testing.T) {
+	items, workers := sizeOfTeam(t)
+	if os.Getenv("TEST_HUSKY") == "" {
+		t.Fatal("run it with tools/deploy.sh test, which installs husky and Git LFS")
+	}
+	workstation := prepare(t, machines.SecuredCluster(t), "n1", "n2", "n3")
+	workstation.Run("cp -r " + machines.Quote(os.Getenv("TEST_HUSKY")) + " /run/husky")
+	runScript(t, workstation, "days", fmt.Sprint("days.sh ", workers, items/2, " ", machines.Quote(os.Getenv("TEST_NODE"))), time.Duration(items)*9*time.Second)
+	if failed := workstation.Run("raftboard watch -b days 'claims/*' --from 1 --no-follow --kinds fail -o json"); strings.Contains(failed, "claims/") {
+		t.Errorf("every agent was right, but attempts failed:\n%s", failed)
+	}
+	t.Logf("%d agents, %d items; lines of the journal:\n%s", 2*workers, items, workstation.Run("cut -d ' ' -f 1 /run/days/journal | sort | uniq -c"))
+}
+
+func TestATeamOnThreeMachinesLandsEveryItemOnce(t *testing.T) {
+	items, workers := sizeOfTeam(t)
 	rounds := items / 20
-	workers := min(max(rounds, 3), 10)
 	workstation := prepare(t, machines.SecuredCluster(t), "n1", "n2", "n3")
 	began := time.Now()
 	e := play(t, workstation, "team", fmt.Sprint("team.sh ", workers, rounds), time.Duration(rounds)*3*time.Minute)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# What both scenarios use. They run on the workstation, and "on MACHINE FUNCTION" runs one of these functions elsewhere.
+# What the scenarios use. They run on the workstation, and "on MACHINE FUNCTION" runs one of these functions elsewhere.
 # The machines share /run, which holds the scripts and the evidence. Clones and work trees are on each machine's own disk.
 set -euo pipefail
 run=/run/$RAFTBOARD_BOARD own=$HOME/$RAFTBOARD_BOARD job=/run/scripts/job.sh

@@ -17,13 +17,11 @@ agent() {
   echo "$attempt" >ignored
   record wrote "$attempt" attempts/*
   pause_at agent
-  if [ "${STEP:-}" = land.saving ] && mkdir "$run/failed" 2>/dev/null; then
-    record gave-up "$attempt"
-    exit 1
-  fi
+  if [ "${STEP:-}" = land.saving ] && mkdir "$run/failed" 2>/dev/null; then exit 1; fi
   case $kind in
   hang) [ -e "$run/go-on-$name" ] || sleep infinity ;;
   break) if [ -e "broken-$name" ]; then rm "broken-$name"; else touch "broken-$name"; fi ;;
+  flaw) if [ -e "flaw-$name" ]; then rm "flaw-$name"; else touch "flaw-$name"; fi ;; # only its own check finds it
   commit) git add attempts && git commit -qm "Work on $name" ;;
   clash) # Two items begin before either lands, and create the same file.
     until grep -q "^wrote $partner@" "$run/journal"; do sleep 0.2; done
@@ -36,6 +34,7 @@ agent() {
     fi
     ;;
   esac
+  record finished "$attempt"
   echo "$attempt"
 }
 
@@ -46,9 +45,12 @@ check() {
   git add --all --force -- . ':!built'
   tree=$(git write-tree)
   rm "$GIT_INDEX_FILE"
+  name=${RAFTBOARD_KEY#claims/}
+  record checking "$name" attempts/*
   pause_at check
+  while [ "$name" = front ] && [ ! -e "$run/front-may-pass" ]; do sleep 0.2; done
   set -- broken-*
-  if [ -e "$1" ]; then
+  if [ -e "$1" ] || [ -e "flaw-$name" ]; then
     record rejected "$1"
     exit 1
   fi

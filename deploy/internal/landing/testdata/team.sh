@@ -26,7 +26,7 @@ raftboard queue open 'claims/*'
 
 running=()
 start() {
-  on "n$(($1 % 3 + 1))" worker "w$1" -j 2 &
+  on "n$(($1 % 3 + 1))" worker "w$1" -j 2 --parallel-checks $(($1 ? 4 : 1)) & # the first checks alone, as older workers do
   running[$1]=$!
 }
 for ((w = 0; w < workers; w++)); do start $w; done
