@@ -15,14 +15,14 @@ import (
 type teamPage struct {
 	board, workers, lead, watch         string
 	invite, leadsMachine, claude, codex string
-	review, cleanUp                     string
+	follow, review, merge, cleanUp      string
 }
 
 func readTeamPage(t *testing.T) (p teamPage) {
 	text, err := os.ReadFile("../../../docs/team.md")
 	check(t, err)
 	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	fields := []*string{&p.board, &p.workers, &p.lead, &p.watch, &p.invite, &p.leadsMachine, &p.claude, &p.codex, &p.review, &p.cleanUp}
+	fields := []*string{&p.board, &p.workers, &p.lead, &p.watch, &p.invite, &p.leadsMachine, &p.claude, &p.codex, &p.follow, &p.review, &p.merge, &p.cleanUp}
 	if len(blocks) != len(fields) {
 		t.Fatalf("docs/team.md has %d blocks, but the tests run %d", len(blocks), len(fields))
 	}
@@ -39,13 +39,16 @@ func (w *world) newRemote(files map[string]string) (path string) {
 	for name, text := range files {
 		s.write("project/"+name, text)
 	}
-	s.run("git add -A && git -c user.name=Pat -c user.email=pat@example.com commit -qm Start && git clone -q --bare . ../remote.git")
+	s.run("git checkout -qB main && git add -A && git -c user.name=Pat -c user.email=pat@example.com commit -qm Start && git clone -q --bare . ../remote.git")
 	return filepath.Join(s.home, "remote.git")
 }
 
 func (w *world) newClone(remote string) *seat {
 	s := w.newSeat()
 	s.run("rm -rf .git && git clone -q file://" + remote + " .")
+	text, err := os.ReadFile("../../../docs/attempts.md")
+	check(w.t, err)
+	s.write("metered.sh", string(regexp.MustCompile("(?s)`metered.sh`:\n```bash\n(.*?)```").FindSubmatch(text)[1]))
 	return s
 }
 
@@ -109,9 +112,11 @@ func TestATeamOnOneMachineLeavesABranchToReview(t *testing.T) {
 		}
 		a.finish(a.expect(a.prompt, leaseLine), "changed", "offered")
 	})
-	s.expect(page.board+"trap \"kill $!\" EXIT\n"+page.workers+page.lead+page.watch+"wait $!\n"+page.review+
-		"git status --short >../status\ngit merge origin/agents\n"+page.cleanUp, `(?s)Raftboard-Item: claims/get.*\+get.*Raftboard-Item: claims/list.*\+list`)
+	const mainMovesOn = "git config user.name Pat; git config user.email pat@example.com; touch hotfix; git add hotfix; git commit -qm Fix; git push -q\n"
+	s.expect(page.board+"trap \"kill $!\" EXIT\n"+page.workers+page.lead+page.watch+"wait $!\nraftboard queue list >../budget\n"+mainMovesOn+page.follow+page.review+
+		"git status --short >../status\n"+page.merge+page.cleanUp, `(?s)Raftboard-Item: claims/get.*\+get.*Raftboard-Item: claims/list.*\+list`)
 	s.expect("cat ../status", `\A M .mcp.json\n\z`)
-	s.expect("git log --format= --name-only origin/HEAD..", `\Asrc/flags\nsrc/flags\n\z`)
+	s.expect("cat ../budget", `0\.0*[1-9]`)
+	s.expect("git log --format= --name-only -2 origin/main", `\Asrc/flags\nhotfix\n\z`)
 	s.expect("git ls-remote --refs origin", `\A\w+\trefs/heads/\w+\n\z`)
 }
