@@ -42,7 +42,7 @@ func TestEveryCodeSaysWhatItDemands(t *testing.T) {
 	}
 	for _, m := range table.Mutants() {
 		for _, fires := range m.Fires {
-			if m.Open == "" && !rules[fires] && m.Name != "M63" { // which has a checker of its own
+			if m.Open == "" && !rules[fires] && m.Name != "M63" && m.Name != "M65" { // landing has a checker of its own
 				t.Errorf("%s is caught by %s, and nobody says what that demands", m.Name, fires)
 			}
 		}
