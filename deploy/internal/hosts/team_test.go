@@ -113,10 +113,10 @@ func TestATeamFinishesItsPlanThroughAFailover(t *testing.T) {
 		lead.expect("git log --format= --name-only ..origin/agents | sort", `\Alicence\nmanual\nmanual\n`+sharedFile+`\n\z`)
 		claude.expect("git status --short", `\A\z`)
 		codex.expect("git status --short", `\A\z`)
-		lead.expect(page.cleanUp+"git ls-remote --refs origin | wc -l", `(?m)^1\n\z`)
 		tm.operator.expect("raftboard results claims/licence -o csv", regexp.QuoteMeta("pat said: "+answer))
 		tm.operator.expect("raftboard results claims/manual -o csv", "redone: "+note)
 		tm.operator.expect("raftboard claims --cancelled", `claims/dropped`)
+		lead.expect(page.cleanUp+"git ls-remote --refs origin | wc -l", `(?m)^1\n\z`)
 	}
 }
 
