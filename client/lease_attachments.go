@@ -86,7 +86,9 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 	movedAt.Store(new(time.Now()))
 	furthest := map[string]int64{} // a repeat begins its files anew, which is no progress
 	watched := TransferOptions{OnProgress: func(name string, done, total int64) {
-		movedAt.Store(new(time.Now()))
+		if done > 0 || total == 0 { // a node announces a file even if its store hangs
+			movedAt.Store(new(time.Now()))
+		}
 		if done > furthest[name] {
 			furthest[name] = done
 			failed.Store(false)
