@@ -139,7 +139,9 @@ func TestAShortNightWithTheCommandsOfItsPage(t *testing.T) {
 		t.Errorf("red has spent %d", tokens)
 	}
 	seen := shell(morning)
-	if t.Log(seen); !strings.Contains(seen, "failing slot 2") || !strings.Contains(seen, "answered 400") {
+	// The run may end before a sound slot of that worker has had an item since the outage. Then all of it still backs off.
+	deadSlot := regexp.MustCompile(`(?m)^gpu .*(failing slot 2|backs off .*ended with 1$)`)
+	if t.Log(seen); !deadSlot.MatchString(seen) || !strings.Contains(seen, "answered 400") {
 		t.Error("the morning does not show the dead slot and the bad items")
 	}
 	shell(raise)
