@@ -81,9 +81,12 @@ func (e *evidence) judgeAttempts(v verdict) {
 		for _, need := range e.needs[keyOf(attempt)] {
 			v.require(slices.Contains(saw, e.resultOf(need)), "needs", "%s ran without %s", attempt, e.resultOf(need))
 		}
-		file, ref := "attempts/"+attempt, e.named[attempt].Ref
-		v.require(slices.Contains(e.files, file) || slices.Contains(e.refs[ref], file), "saved",
-			"the work of %s, which ended with %q, is neither in the branch nor in the ref %q", attempt, e.endings[attempt], ref)
+		file := "attempts/" + attempt
+		saved := slices.Contains(e.files, file)
+		for other, landing := range e.named { // why names work that was handed on only once, at its last attempt
+			saved = saved || keyOf(other) == keyOf(attempt) && slices.Contains(e.refs[landing.Ref], file)
+		}
+		v.require(saved, "saved", "the work of %s, which ended with %q, is neither in the branch nor in a ref that why names", attempt, e.endings[attempt])
 	}
 }
 
