@@ -84,7 +84,8 @@ func (e *evidence) judgeAttempts(v verdict) {
 		file := "attempts/" + attempt
 		saved := slices.Contains(e.files, file)
 		for other, landing := range e.named { // why names work that was handed on only once, at its last attempt
-			saved = saved || keyOf(other) == keyOf(attempt) && slices.Contains(e.refs[landing.Ref], file)
+			ran := slices.ContainsFunc(e.journal["wrote"], func(line []string) bool { return line[0] == other })
+			saved = saved || (other == attempt || keyOf(other) == keyOf(attempt) && !ran) && slices.Contains(e.refs[landing.Ref], file)
 		}
 		v.require(saved, "saved", "the work of %s, which ended with %q, is neither in the branch nor in a ref that why names", attempt, e.endings[attempt])
 	}

@@ -46,16 +46,13 @@ func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
 	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME, func(r *boardpb.Review) { r.RefundIfLost = work.Deaths < freeDeaths })
 }
 
-func (a *attempt) pushFinished(ctx context.Context) (err error) {
+func (a *attempt) pushFinished(ctx context.Context) error {
 	t := a.tree
 	if a.note.Commit, a.note.Ref, a.note.OnlyOn = t.Commit, t.Ref, client.ThisProcess().Host; a.clone.remote == "" {
 		return nil
 	}
-	var there map[string]string
-	if !t.InUse {
-		there, err = a.clone.remoteRefs(ctx, t.Ref)
-	}
-	if err == nil && there[""] != t.Commit {
+	there, err := t.isShared(ctx)
+	if err == nil && !there {
 		a.note.Next.Unpushed = true
 		if err = a.resumeReview(ctx, a.note.Next); err == nil { // the push may take long, and a worker in this clone needs none
 			err = a.sideHooks.run(func() error { return a.push(ctx, t.Commit, t.Ref) })

@@ -113,8 +113,8 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	b.warn(ctx, b.describe(ctx, note, t.Commit))
 	pushing, cancel := b.lastPush(ctx)
 	defer cancel()
-	var err error
-	if t.shared != t.Commit {
+	there, err := t.isShared(pushing)
+	if err == nil && !there {
 		err = b.sideHooks.run(func() error { return t.pushSaved(pushing) })
 	}
 	if note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""; note.Next != nil {
@@ -126,6 +126,15 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	if err != nil || b.clone.remote == "" {
 		note.OnlyOn = client.ThisProcess().Host
 	}
+}
+
+// isShared tells whether the remote has the work already, as it usually has that of an earlier attempt.
+func (t *tree) isShared(ctx context.Context) (bool, error) {
+	if t.InUse || t.shared == t.Commit {
+		return t.shared == t.Commit, nil
+	}
+	there, err := t.clone.remoteRefs(ctx, t.Ref)
+	return there[""] == t.Commit, err
 }
 
 func (t *tree) pushSaved(ctx context.Context) error {
