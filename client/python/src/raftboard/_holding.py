@@ -98,6 +98,7 @@ class Hold:
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
+        self.unfit_values: list[BaseException] = []  # The same for its result and its steps.
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = self.adopted = False
@@ -134,7 +135,13 @@ class Hold:
 
     def is_hopeless(self, cause: object, shared: bool = False) -> bool:
         """Whether this parks the item. A `shared` error has ended a whole batch, and may be that of another item."""
-        return (isinstance(cause, Permanent) and not shared) or (cause is not None and cause is self.unfit_files)
+        return (isinstance(cause, Permanent) and not shared) or self.is_unfit(cause)
+
+    def is_unfit(self, cause: object) -> bool:
+        """Whether the cause is that something which this attempt has made can never be stored."""
+        if isinstance(cause, BaseExceptionGroup):
+            return any(map(self.is_unfit, cause.exceptions))
+        return cause is not None and (cause is self.unfit_files or cause in self.unfit_values)
 
     def log_cause(self, cause: BaseException) -> None:
         """A key that serves as a lock gets no log unless its holder writes one."""
@@ -292,8 +299,7 @@ def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
     if not hold:
         return nullcontext()
-    session = hold.session
-    return writes_for(hold.name, session.config.board, session.incarnation, deep=hold.depth > 0, alone=len(holds) == 1)
+    return writes_for(hold, alone=len(holds) == 1)
 
 
 def warn_of_inputs(holds: Sequence[Hold]) -> None:
@@ -646,7 +652,7 @@ class BorrowedClaim(Claim):
 
     async def _settle(self, cause: BaseException | None) -> None:
         # The exception would otherwise only fail the attempt, by the exit status.
-        excused = postponement(cause) is not None or any(cause and cause is hold.unfit_files for hold in self.holds)
+        excused = postponement(cause) is not None or any(hold.is_unfit(cause) for hold in self.holds)
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
             return await super()._settle(cause)
         for hold in self.holds:

@@ -7,9 +7,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from ._config import setting
 from ._engine import T
+
+if TYPE_CHECKING:
+    from ._holding import Hold
 
 
 @dataclass(eq=False)
@@ -19,6 +23,7 @@ class _Origin:
     incarnation: str
     deep: bool  # Triggers have led to it.
     alone: bool  # It is not part of a batch.
+    hold: "Hold | None" = None
 
     def is_on(self, board: str, incarnation: str) -> bool:
         """The incarnation tells apart the boards of two clusters that have the same name."""
@@ -29,8 +34,8 @@ _origins: ContextVar[tuple[_Origin, ...]] = ContextVar("raftboard_origins", defa
 
 
 @contextmanager
-def writes_for(key: str, board: str, incarnation: str, *, deep: bool, alone: bool) -> Iterator[None]:
-    origin = _Origin(key, board, incarnation, deep, alone)
+def writes_for(hold: "Hold", *, alone: bool) -> Iterator[None]:
+    origin = _Origin(hold.name, hold.session.config.board, hold.session.incarnation, hold.depth > 0, alone, hold)
     token = _origins.set((origin, *_origins.get()))
     try:
         yield
@@ -69,6 +74,11 @@ def _origins_on(board: str, incarnation: str) -> Iterator[_Origin]:
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")
         origins += (_Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
     return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
+
+
+def current_hold(board: str, incarnation: str) -> "Hold | None":
+    """Return the lease of the job or the `with` block that the caller runs in. A batch has no single one."""
+    return next((origin.hold if origin.alone else None for origin in _origins_on(board, incarnation)), None)
 
 
 def item_behind(board: str, incarnation: str) -> str:

@@ -188,7 +188,8 @@ class QueueCalls(Client):
             if lease and isinstance(claim, BorrowedClaim):
                 lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
                 lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
-            yield lease
+            with writes_under(claim.holds):
+                yield lease
 
     async def _acquire(self, claim: Claim, wait: float) -> list[AsyncLease]:
         await self._run(claim.acquire(wait))

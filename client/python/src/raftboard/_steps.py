@@ -1,0 +1,80 @@
+"""Reads and stores the steps of an item. The coroutines run on the engine, so pass them to a Runner."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+
+from ._causes import RetryAfter, StopWork
+from ._engine import backoff, log
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._holding import Hold
+from ._records import Object, encode
+from ._session import Request, get
+
+NAMES_PER_READ = 8  # A proxy may refuse a URL of more than 8 KB.
+
+
+async def read(hold: Hold, names: Sequence[str] | None = None, **query: object) -> list[Object]:
+    """Return the rows of these names, or of a `prefix`, sorted by name. `after`, `limit` and `values` narrow them."""
+    if loss := hold.loss():  # Nothing renews the lease any more, so no step may begin.
+        raise loss
+    path, send = f"claims/{hold.grant['lease']}/steps", partial(_send, hold, hold.loss)
+    if names is None:
+        return await pages(send, get(path, **query))
+    names = sorted(set(names))
+    parts = (names[start : start + NAMES_PER_READ] for start in range(0, len(names), NAMES_PER_READ))
+    return [row for part in parts for row in await pages(send, get(path, name=part, **query))]
+
+
+async def pages(send: Callable[[Request], Awaitable[Object]], request: Request) -> list[Object]:
+    rows, limit = [], request.query.get("limit")
+    while True:
+        page = await send(request)
+        rows += page["steps"]
+        if not page.get("next") or (limit and len(rows) >= limit):
+            return rows[:limit]
+        request = replace(request, query=request.query | {"after": page["next"]})
+
+
+async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = ()) -> None:
+    """Store encoded values and forget others in one commit, which takes up to 256 names and 1 MiB."""
+    rows = b",".join(b'{"name":%b,"value":%b}' % (encode(name), value) for name, value in steps.items())
+    body = b'{"steps":[%b],"forget":%b}' % (rows, encode(list(forget)))
+    try:
+        answer = await _send(hold, hold.final_loss, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
+    except Error as error:
+        if error.code == "too_large":
+            hold.unfit_values.append(error)
+        raise
+    if answer["outcome"] != "ok":  # A hook can answer with a conflict.
+        raise Error(answer)
+
+
+async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
+    """Keep trying until the `loss`, because neither an outage nor a full board is a fault of the item."""
+    worker, failures = hold.workspace.worker, 0
+    while True:
+        try:
+            with needs_new_node("0.5.0", "feature level 5"):
+                return await hold.session.send(request)
+        except LeaseLost as error:
+            if not hold.ending:
+                await hold.refused(error)
+            raise
+        except Error as error:
+            full = error.code == "limit_board_bytes"
+            if not (full or isinstance(error, Unavailable | RateLimited)):
+                raise
+            if lost := loss():
+                raise lost from error
+            if worker and worker.stopping():
+                raise RetryAfter(0, "the worker stopped while a step waited for the board") from error
+            if worker and worker.until_empty and full:
+                raise StopWork(f"the board has no room for a step of {hold.name}: {error}") from error
+            key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else request.key
+            request = replace(request, key=key)
+            if not failures:
+                log.warning("a step of %s waits for the board: %s", hold.name, error)
+        await asyncio.sleep(backoff(failures))
+        failures += 1
