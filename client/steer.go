@@ -80,6 +80,8 @@ type RetryOptions struct {
 	// Dependents also redoes the done and held items that used a result which is sent back, directly or through others.
 	// That includes earlier results of the named items, whatever their status is now. It needs feature level 4.
 	Dependents bool
+	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. It needs feature level 5.
+	ForgetSteps bool
 }
 
 // Retry puts the selected parked items back into the queue with all their attempts, prerequisites first.
@@ -87,7 +89,7 @@ type RetryOptions struct {
 // It works as [Board.Cancel] does.
 func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (Steered, error) {
 	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents}}}
+		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents, ForgetSteps: opts.ForgetSteps}}}
 	})
 }
 

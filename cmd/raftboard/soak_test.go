@@ -42,6 +42,7 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	calls := lines()
 	calls["needs"] = "needs claims/a"
 	calls["failures"] = "failures"
+	calls["steps"] = "steps claims/a"
 	base := t.TempDir()
 	dirs := []string{filepath.Join(base, "a"), filepath.Join(base, "b", "deep"), filepath.Join(base, "c")}
 	for _, dir := range dirs {
@@ -52,7 +53,7 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	n := 0
 	for _, c := range leaves(testApp().root()) {
 		name := strings.TrimPrefix(c.CommandPath(), "raftboard ")
-		if offline(name) || name == "progress" { // which only warns, so that an outage fails no job
+		if offline(name) || name == "progress" || name == "step" { // they warn or wait, so that an outage fails no job
 			continue
 		}
 		line, known := calls[name]

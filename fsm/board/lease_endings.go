@@ -105,7 +105,10 @@ func describeLostLease(x *state.Txn, r *boardpb.Result) {
 	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || !x.AtLevel(state.Level2) {
 		return
 	}
-	l := x.Lease(r.Key)
+	describeEnding(x.Lease(r.Key), r)
+}
+
+func describeEnding(l *boardpb.Lease, r *boardpb.Result) {
 	if r.YourGeneration == 0 && !l.Status().Unclaimable() {
 		return // the caller lost nothing, and may claim it or wait for its holder
 	}

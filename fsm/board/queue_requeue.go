@@ -128,6 +128,7 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 		next.Previous[i] = withOutdatedWork(p)
 	}
 	if l.State != done && x.AtLevel(state.Level5) {
+		x.ForgetSteps(next)
 		next.Previous[0].Stopped = true
 		inheritDepth(x, next)
 	}

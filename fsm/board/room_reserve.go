@@ -56,6 +56,9 @@ func namesHeldItem(x *state.Txn) bool {
 // namedLeases lists the leases that a command depends on. Those without a generation are none.
 func namedLeases(c *boardpb.Command) []*boardpb.LeaseRef {
 	refs := append(leasesOfWrite(c.GetSet(), c.GetAppend()), c.GetEnqueue().GetFence(), c.GetLockPaths().GetForClaim(), c.GetPhaseWrite().GetFence())
+	if o := c.GetStoreSteps(); o != nil {
+		refs = append(refs, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
+	}
 	for _, guard := range c.GetTxn().GetGuards() {
 		refs = append(refs, guard.GetLease())
 	}

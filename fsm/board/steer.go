@@ -14,7 +14,7 @@ import (
 // constant: the operations of package steer. It decides for each item whether the caller may change it.
 var (
 	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel})
-	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents})
+	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents, usesLevel5: (*boardpb.RetryItems).GetForgetSteps})
 	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
 		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },

@@ -89,6 +89,7 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 	}
 	if differs && x.AtLevel(state.Level4) {
 		pairWithInput(next, refOf(l.Key, replacedVersion))
+		x.ForgetSteps(next)
 	}
 	if w.copyOf == nil && next.Lineage != nil { // with a value of its own, it is an ordinary item
 		lineage.Change(next, func(v *boardpb.Lineage) { v.Event, v.CauseItem, v.CauseGeneration = 0, "", 0 })

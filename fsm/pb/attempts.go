@@ -1,5 +1,14 @@
 package boardpb
 
+// StepsUse stands for the stored steps of jobs where the use of a board's room names a namespace.
+const StepsUse = "steps of jobs"
+
+// The limits of a job's steps.
+const (
+	MaxStepNameBytes = 256
+	MaxStepsAtOnce   = 256 // in one StoreSteps, and by name in one read
+)
+
 // The limits of reports.
 const (
 	LogTailBytes     = 32 << 10  // what the board keeps of each stream of an attempt

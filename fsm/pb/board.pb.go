@@ -1330,30 +1330,32 @@ type FollowUp_Kind int32
 
 const (
 	FollowUp_KIND_UNSPECIFIED FollowUp_Kind = 0
-	FollowUp_KIND_STEERING    FollowUp_Kind = 1 // take the further steps of a cancel, retry or edit
-	FollowUp_KIND_COUNT       FollowUp_Kind = 2 // count the items of a new pattern of after
-	FollowUp_KIND_UNMET       FollowUp_Kind = 3 // tell the dependents of an item that it is done, or no longer done
-	FollowUp_KIND_FOLLOWERS   FollowUp_Kind = 4 // block or unblock the items that have an entry in their after
-	FollowUp_KIND_UNLINK      FollowUp_Kind = 5 // tell the prerequisites of an item that it has ended
-	FollowUp_KIND_LOST        FollowUp_Kind = 6 // tell the ended dependents of an item that it was removed before it was done
-	FollowUp_KIND_TRIGGERS    FollowUp_Kind = 7 // post the items that triggers owe
-	FollowUp_KIND_OUTDATED    FollowUp_Kind = 8 // mark the items that have used a result which no longer stands (feature level 5)
-	FollowUp_KIND_FEEDER      FollowUp_Kind = 9 // look for an item that a step must wait for, because it feeds a trigger (feature level 5)
+	FollowUp_KIND_STEERING    FollowUp_Kind = 1  // take the further steps of a cancel, retry or edit
+	FollowUp_KIND_COUNT       FollowUp_Kind = 2  // count the items of a new pattern of after
+	FollowUp_KIND_UNMET       FollowUp_Kind = 3  // tell the dependents of an item that it is done, or no longer done
+	FollowUp_KIND_FOLLOWERS   FollowUp_Kind = 4  // block or unblock the items that have an entry in their after
+	FollowUp_KIND_UNLINK      FollowUp_Kind = 5  // tell the prerequisites of an item that it has ended
+	FollowUp_KIND_LOST        FollowUp_Kind = 6  // tell the ended dependents of an item that it was removed before it was done
+	FollowUp_KIND_TRIGGERS    FollowUp_Kind = 7  // post the items that triggers owe
+	FollowUp_KIND_OUTDATED    FollowUp_Kind = 8  // mark the items that have used a result which no longer stands (feature level 5)
+	FollowUp_KIND_FEEDER      FollowUp_Kind = 9  // look for an item that a step must wait for, because it feeds a trigger (feature level 5)
+	FollowUp_KIND_JOB_STEPS   FollowUp_Kind = 10 // drop the stored steps of an item, up to the generation in made (feature level 5)
 )
 
 // Enum value maps for FollowUp_Kind.
 var (
 	FollowUp_Kind_name = map[int32]string{
-		0: "KIND_UNSPECIFIED",
-		1: "KIND_STEERING",
-		2: "KIND_COUNT",
-		3: "KIND_UNMET",
-		4: "KIND_FOLLOWERS",
-		5: "KIND_UNLINK",
-		6: "KIND_LOST",
-		7: "KIND_TRIGGERS",
-		8: "KIND_OUTDATED",
-		9: "KIND_FEEDER",
+		0:  "KIND_UNSPECIFIED",
+		1:  "KIND_STEERING",
+		2:  "KIND_COUNT",
+		3:  "KIND_UNMET",
+		4:  "KIND_FOLLOWERS",
+		5:  "KIND_UNLINK",
+		6:  "KIND_LOST",
+		7:  "KIND_TRIGGERS",
+		8:  "KIND_OUTDATED",
+		9:  "KIND_FEEDER",
+		10: "KIND_JOB_STEPS",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1366,6 +1368,7 @@ var (
 		"KIND_TRIGGERS":    7,
 		"KIND_OUTDATED":    8,
 		"KIND_FEEDER":      9,
+		"KIND_JOB_STEPS":   10,
 	}
 )
 
@@ -1851,6 +1854,7 @@ type Command struct {
 	//	*Command_UploadBegin
 	//	*Command_UploadEnd
 	//	*Command_AttachmentSweep
+	//	*Command_StoreSteps
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2740,6 +2744,15 @@ func (x *Command) GetAttachmentSweep() *AttachmentSweep {
 	return nil
 }
 
+func (x *Command) GetStoreSteps() *StoreSteps {
+	if x != nil {
+		if x, ok := x.Op.(*Command_StoreSteps); ok {
+			return x.StoreSteps
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3094,6 +3107,11 @@ type Command_AttachmentSweep struct {
 	AttachmentSweep *AttachmentSweep `protobuf:"bytes,197,opt,name=attachment_sweep,json=attachmentSweep,proto3,oneof"`
 }
 
+type Command_StoreSteps struct {
+	// steps of jobs
+	StoreSteps *StoreSteps `protobuf:"bytes,200,opt,name=store_steps,json=storeSteps,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3261,6 +3279,8 @@ func (*Command_UploadBegin) isCommand_Op() {}
 func (*Command_UploadEnd) isCommand_Op() {}
 
 func (*Command_AttachmentSweep) isCommand_Op() {}
+
+func (*Command_StoreSteps) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -7270,8 +7290,9 @@ func (x *CancelItems) GetDependents() bool {
 type RetryItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
-	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`              // for the next claimant
-	Dependents    bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"` // also redo the done and held items that used a result which is sent back (feature level 4)
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                                   // for the next claimant
+	Dependents    bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"`                      // also redo the done and held items that used a result which is sent back (feature level 4)
+	ForgetSteps   bool                   `protobuf:"varint,4,opt,name=forget_steps,json=forgetSteps,proto3" json:"forget_steps,omitempty"` // their next attempts run every step again (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7323,6 +7344,13 @@ func (x *RetryItems) GetNote() string {
 func (x *RetryItems) GetDependents() bool {
 	if x != nil {
 		return x.Dependents
+	}
+	return false
+}
+
+func (x *RetryItems) GetForgetSteps() bool {
+	if x != nil {
+		return x.ForgetSteps
 	}
 	return false
 }
@@ -16359,6 +16387,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_PatternRuns
 	//	*SnapshotRecord_Ancestry
 	//	*SnapshotRecord_GroupTurn
+	//	*SnapshotRecord_JobStep
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -16841,6 +16870,15 @@ func (x *SnapshotRecord) GetGroupTurn() *GroupTurn {
 	return nil
 }
 
+func (x *SnapshotRecord) GetJobStep() *JobStep {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_JobStep); ok {
+			return x.JobStep
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -17044,6 +17082,10 @@ type SnapshotRecord_GroupTurn struct {
 	GroupTurn *GroupTurn `protobuf:"bytes,88,opt,name=group_turn,json=groupTurn,proto3,oneof"`
 }
 
+type SnapshotRecord_JobStep struct {
+	JobStep *JobStep `protobuf:"bytes,89,opt,name=job_step,json=jobStep,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -17139,6 +17181,8 @@ func (*SnapshotRecord_PatternRuns) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_Ancestry) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_GroupTurn) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_JobStep) isSnapshotRecord_Record() {}
 
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
@@ -17383,7 +17427,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -17421,7 +17465,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xf5.\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xb9/\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -17547,7 +17591,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fupload_begin\x18\xc3\x01 \x01(\v2\x1f.raftboard.board.v1.UploadBeginH\x00R\vuploadBegin\x12?\n" +
 	"\n" +
 	"upload_end\x18\xc4\x01 \x01(\v2\x1d.raftboard.board.v1.UploadEndH\x00R\tuploadEnd\x12Q\n" +
-	"\x10attachment_sweep\x18\xc5\x01 \x01(\v2#.raftboard.board.v1.AttachmentSweepH\x00R\x0fattachmentSweepB\x04\n" +
+	"\x10attachment_sweep\x18\xc5\x01 \x01(\v2#.raftboard.board.v1.AttachmentSweepH\x00R\x0fattachmentSweep\x12B\n" +
+	"\vstore_steps\x18\xc8\x01 \x01(\v2\x1e.raftboard.board.v1.StoreStepsH\x00R\n" +
+	"storeStepsB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -17889,14 +17935,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1e\n" +
 	"\n" +
 	"dependents\x18\x03 \x01(\bR\n" +
-	"dependents\"u\n" +
+	"dependents\"\x98\x01\n" +
 	"\n" +
 	"RetryItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x1e\n" +
 	"\n" +
 	"dependents\x18\x03 \x01(\bR\n" +
-	"dependents\"\xb2\x03\n" +
+	"dependents\x12!\n" +
+	"\fforget_steps\x18\x04 \x01(\bR\vforgetSteps\"\xb2\x03\n" +
 	"\tEditItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1f\n" +
@@ -18649,7 +18696,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\x12\x1e\n" +
 	"\n" +
 	"unfinished\x18\a \x01(\x04R\n" +
-	"unfinished\"\x80\x05\n" +
+	"unfinished\"\x94\x05\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -18669,7 +18716,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04pass\x18\f \x01(\rR\x04pass\x120\n" +
 	"\x04made\x18\r \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\x12\x1f\n" +
 	"\vpassed_over\x18\x0e \x01(\x04R\n" +
-	"passedOver\"\xba\x01\n" +
+	"passedOver\"\xce\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -18682,7 +18729,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tKIND_LOST\x10\x06\x12\x11\n" +
 	"\rKIND_TRIGGERS\x10\a\x12\x11\n" +
 	"\rKIND_OUTDATED\x10\b\x12\x0f\n" +
-	"\vKIND_FEEDER\x10\t\"\x9a\x01\n" +
+	"\vKIND_FEEDER\x10\t\x12\x12\n" +
+	"\x0eKIND_JOB_STEPS\x10\n" +
+	"\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -18918,7 +18967,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xc4\x16\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xfe\x16\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -18980,7 +19029,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fpattern_runs\x18V \x01(\v2\x1f.raftboard.board.v1.PatternRunsH\x00R\vpatternRuns\x12:\n" +
 	"\bancestry\x18W \x01(\v2\x1c.raftboard.board.v1.AncestryH\x00R\bancestry\x12>\n" +
 	"\n" +
-	"group_turn\x18X \x01(\v2\x1d.raftboard.board.v1.GroupTurnH\x00R\tgroupTurn\x12\x12\n" +
+	"group_turn\x18X \x01(\v2\x1d.raftboard.board.v1.GroupTurnH\x00R\tgroupTurn\x128\n" +
+	"\bjob_step\x18Y \x01(\v2\x1b.raftboard.board.v1.JobStepH\x00R\ajobStep\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -19448,25 +19498,27 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*UploadBegin)(nil),      // 183: raftboard.board.v1.UploadBegin
 	(*UploadEnd)(nil),        // 184: raftboard.board.v1.UploadEnd
 	(*AttachmentSweep)(nil),  // 185: raftboard.board.v1.AttachmentSweep
-	(*Process)(nil),          // 186: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 187: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 188: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 189: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 190: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 191: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 192: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 193: raftboard.board.v1.Watermark
-	(*File)(nil),             // 194: raftboard.board.v1.File
-	(*FileChange)(nil),       // 195: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 196: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 197: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 198: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 199: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 200: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 201: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 202: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 203: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 204: raftboard.board.v1.StoredFile
+	(*StoreSteps)(nil),       // 186: raftboard.board.v1.StoreSteps
+	(*Process)(nil),          // 187: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 188: raftboard.board.v1.Attachment
+	(*AttachmentList)(nil),   // 189: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 190: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 191: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 192: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 193: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 194: raftboard.board.v1.Watermark
+	(*File)(nil),             // 195: raftboard.board.v1.File
+	(*FileChange)(nil),       // 196: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 197: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 198: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 199: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 200: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 201: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 202: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 203: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 204: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 205: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 206: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19560,211 +19612,213 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	183, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
 	184, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
 	185, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	131, // 91: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 92: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	111, // 93: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	111, // 94: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	186, // 95: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 96: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 97: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 98: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 99: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	187, // 100: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 101: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 102: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	187, // 103: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 104: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 105: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 106: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 107: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 108: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 109: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 110: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 111: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 112: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	102, // 113: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	161, // 114: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	169, // 115: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	170, // 116: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	171, // 117: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	172, // 118: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	173, // 119: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	174, // 120: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	181, // 121: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	182, // 122: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 123: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 124: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 125: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	58,  // 126: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	187, // 127: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	65,  // 128: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 129: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 130: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 131: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 132: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 133: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 134: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 135: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	187, // 136: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 137: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 138: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 139: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 140: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 141: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 142: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 143: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	188, // 144: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 145: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 146: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	80,  // 147: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 148: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 149: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 150: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 151: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 152: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 153: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 154: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	89,  // 155: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	187, // 156: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	121, // 157: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 158: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	96,  // 159: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	97,  // 160: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 161: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 162: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	98,  // 163: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 164: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 165: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	97,  // 166: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 167: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 168: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	110, // 169: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	189, // 170: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 171: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 172: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	187, // 173: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	115, // 174: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	118, // 175: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	122, // 176: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	113, // 177: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 178: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 179: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 180: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	119, // 181: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 182: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	121, // 183: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	1,   // 184: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	122, // 185: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	124, // 186: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 187: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 188: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	126, // 189: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	186, // 190: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 191: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 192: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	177, // 193: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	92,  // 194: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 195: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 196: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 197: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 198: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 199: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 200: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	132, // 201: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	131, // 202: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 203: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 204: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	136, // 205: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	139, // 206: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	138, // 207: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 208: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 209: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	119, // 210: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	144, // 211: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 212: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 213: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	159, // 214: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	119, // 215: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	142, // 216: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	126, // 217: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	146, // 218: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	143, // 219: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 220: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	144, // 221: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	145, // 222: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	126, // 223: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 224: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 225: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	94,  // 226: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	187, // 227: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	118, // 228: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	117, // 229: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	190, // 230: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 231: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 232: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	133, // 233: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	111, // 234: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	134, // 235: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	191, // 236: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	107, // 237: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	108, // 238: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 239: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 240: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	154, // 241: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	148, // 242: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	112, // 243: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	120, // 244: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	127, // 245: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	129, // 246: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	130, // 247: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	153, // 248: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	158, // 249: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	152, // 250: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	113, // 251: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	114, // 252: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	116, // 253: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	135, // 254: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	157, // 255: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 256: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	107, // 257: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	108, // 258: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	109, // 259: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	151, // 260: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	150, // 261: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	107, // 262: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	149, // 263: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	128, // 264: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	192, // 265: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	193, // 266: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	194, // 267: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	195, // 268: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	196, // 269: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	197, // 270: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	156, // 271: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	112, // 272: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	137, // 273: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 274: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	140, // 275: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	141, // 276: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 277: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	91,  // 278: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	198, // 279: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	199, // 280: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	200, // 281: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	201, // 282: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	202, // 283: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	203, // 284: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	204, // 285: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	123, // 286: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	125, // 287: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 288: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	21,  // 289: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	133, // 290: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	291, // [291:291] is the sub-list for method output_type
-	291, // [291:291] is the sub-list for method input_type
-	291, // [291:291] is the sub-list for extension type_name
-	291, // [291:291] is the sub-list for extension extendee
-	0,   // [0:291] is the sub-list for field type_name
+	186, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	131, // 92: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 93: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	111, // 94: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	111, // 95: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	187, // 96: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 97: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 98: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 99: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 100: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	188, // 101: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 102: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 103: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	188, // 104: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 105: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 106: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 107: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 108: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 109: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 110: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 111: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 112: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 113: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	102, // 114: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	161, // 115: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	169, // 116: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	170, // 117: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	171, // 118: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	172, // 119: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	173, // 120: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	174, // 121: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	181, // 122: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	182, // 123: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 124: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 125: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 126: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	58,  // 127: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	188, // 128: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	65,  // 129: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 130: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 131: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 132: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 133: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 134: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 135: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 136: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	188, // 137: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 138: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 139: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 140: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 141: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 142: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 143: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 144: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	189, // 145: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 146: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 147: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	80,  // 148: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 149: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 150: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 151: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 152: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 153: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 154: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 155: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	89,  // 156: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	188, // 157: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	121, // 158: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 159: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	96,  // 160: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	97,  // 161: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 162: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 163: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	98,  // 164: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 165: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 166: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	97,  // 167: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 168: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 169: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	110, // 170: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	190, // 171: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 172: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 173: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	188, // 174: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	115, // 175: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	118, // 176: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	122, // 177: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	113, // 178: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 179: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 180: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 181: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	119, // 182: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 183: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	121, // 184: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	1,   // 185: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	122, // 186: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	124, // 187: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 188: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 189: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	126, // 190: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	187, // 191: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 192: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 193: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	177, // 194: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	92,  // 195: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 196: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 197: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 198: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 199: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 200: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 201: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	132, // 202: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	131, // 203: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 204: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 205: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	136, // 206: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	139, // 207: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	138, // 208: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 209: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 210: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	119, // 211: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	144, // 212: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 213: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 214: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	159, // 215: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	119, // 216: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	142, // 217: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	126, // 218: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	146, // 219: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	143, // 220: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 221: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	144, // 222: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	145, // 223: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	126, // 224: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 225: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 226: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	94,  // 227: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	188, // 228: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	118, // 229: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	117, // 230: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	191, // 231: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 232: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 233: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	133, // 234: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	111, // 235: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	134, // 236: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	192, // 237: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	107, // 238: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	108, // 239: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 240: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 241: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	154, // 242: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	148, // 243: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	112, // 244: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	120, // 245: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	127, // 246: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	129, // 247: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	130, // 248: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	153, // 249: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	158, // 250: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	152, // 251: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	113, // 252: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	114, // 253: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	116, // 254: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	135, // 255: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	157, // 256: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 257: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	107, // 258: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	108, // 259: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	109, // 260: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	151, // 261: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	150, // 262: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	107, // 263: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	149, // 264: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	128, // 265: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	193, // 266: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	194, // 267: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	195, // 268: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	196, // 269: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	197, // 270: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	198, // 271: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	156, // 272: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	112, // 273: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	137, // 274: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 275: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	140, // 276: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	141, // 277: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 278: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	91,  // 279: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	199, // 280: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	200, // 281: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	201, // 282: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	202, // 283: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	203, // 284: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	204, // 285: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	205, // 286: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	123, // 287: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	125, // 288: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 289: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	206, // 290: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 291: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	133, // 292: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	293, // [293:293] is the sub-list for method output_type
+	293, // [293:293] is the sub-list for method input_type
+	293, // [293:293] is the sub-list for extension type_name
+	293, // [293:293] is the sub-list for extension extendee
+	0,   // [0:293] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -19777,6 +19831,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_attempts_proto_init()
 	file_fsm_pb_offers_proto_init()
 	file_fsm_pb_attachments_proto_init()
+	file_fsm_pb_steps_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -19862,6 +19917,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_UploadBegin)(nil),
 		(*Command_UploadEnd)(nil),
 		(*Command_AttachmentSweep)(nil),
+		(*Command_StoreSteps)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -19964,6 +20020,7 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_PatternRuns)(nil),
 		(*SnapshotRecord_Ancestry)(nil),
 		(*SnapshotRecord_GroupTurn)(nil),
+		(*SnapshotRecord_JobStep)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -94,8 +94,11 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
 	if r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetGroupTurn() != nil || r.GetFailureStreak() != nil && RecordLevel(r) == Level5 || r.GetUsage().GetDay() != nil || r.GetFollowUp().GetKind() > triggersLeft ||
-		r.GetTrigger().GetEvent() == onStalled {
+		r.GetTrigger().GetEvent() == onStalled || r.GetJobStep() != nil {
 		return nil, nil
+	}
+	if r.GetHead() != nil {
+		r = withoutSteps(b.view.Board(r.Board), r)
 	}
 	if r = withoutBudgets(b.level5, r); r == nil {
 		return nil, nil

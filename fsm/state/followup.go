@@ -38,6 +38,7 @@ const (
 	triggersLeft  = boardpb.FollowUp_KIND_TRIGGERS
 	outdatedLeft  = boardpb.FollowUp_KIND_OUTDATED
 	feederLeft    = boardpb.FollowUp_KIND_FEEDER
+	stepsLeft     = boardpb.FollowUp_KIND_JOB_STEPS
 )
 
 // A commit advances many follow-ups by a few items each. They often share those items, which it then stores once.
@@ -148,6 +149,9 @@ func (x *Txn) AdvanceFollowUps() {
 		return
 	case outdatedLeft:
 		x.advanceOutdated(turn[0])
+		return
+	case stepsLeft:
+		x.dropSteps(turn[0])
 		return
 	case feederLeft:
 		x.advanceFeeder(turn[0])
@@ -264,7 +268,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		valid := f.Kind > steeringLeft && f.Kind <= feederLeft && f.Kind != triggersLeft && (why == "" || f.Kind > triggersLeft) && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		valid := f.Kind > steeringLeft && f.Kind <= stepsLeft && f.Kind != triggersLeft && (why == "" || f.Kind > triggersLeft) && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})

@@ -167,6 +167,8 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"ItemReview":     5,
 	"Review":         5,
 	"FailedFiles":    1,
+	"Command":        200,
+	"RetryItems":     4,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -59,6 +59,14 @@ func (b *Board) RoomUses() []*RoomUse {
 		count(messageEntry(p.Message).Author, TranscriptUse, MessageBytes(p))
 		return true
 	})
+	ofItem := map[[2]string]uint64{}
+	jobStepTable.all(b.published, func(v *boardpb.JobStep) bool {
+		use, at := count(v.Author, boardpb.StepsUse, jobStepBytes(v)), [2]string{v.Author, v.Key}
+		if ofItem[at] += jobStepBytes(v); ofItem[at] > use.LargestKeyBytes {
+			use.LargestKey, use.LargestKeyBytes = v.Key, ofItem[at]
+		}
+		return true
+	})
 	return slices.SortedFunc(maps.Values(uses), func(x, y *RoomUse) int {
 		return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), cmp.Compare(x.Principal, y.Principal), cmp.Compare(x.Namespace, y.Namespace))
 	})

@@ -51,6 +51,7 @@ func (b *board) sound() error {
 	s.logs()
 	s.counts()
 	s.reviews()
+	s.jobSteps()
 	s.files()
 	s.must(uploadTable.on(b).len()+storedFileTable.on(b).len() == 0, "it has records of the store of attachments, which belong to a cluster")
 	for _, log := range []*eventLog{&b.changes, &b.notes} {

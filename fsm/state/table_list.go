@@ -49,4 +49,5 @@ var tables, tableByArm = listTables(
 	plain(runsTable, "pattern_runs", (*boardpb.PatternRuns).GetPattern, (*encoder).patternRuns, descriptor{commit: (*Txn).commitRuns, fork: (*forking).patternRuns}),
 	plain(ancestryTable, "ancestry", (*boardpb.Ancestry).GetRef, (*encoder).ancestry, descriptor{commit: (*Txn).commitAncestry, fork: (*forking).ancestry}),
 	plain(turnTable, "group_turn", (*boardpb.GroupTurn).GetId, (*encoder).groupTurn, descriptor{fork: (*forking).turns}), // written by storeTurn
+	plain(jobStepTable, "job_step", idOfJobStep, (*encoder).jobStep, descriptor{fork: (*forking).jobSteps}),
 )

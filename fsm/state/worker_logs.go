@@ -153,6 +153,7 @@ func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 // forgetAttempts drops the logs and notes of the attempts that a lease no longer lists, and the counts and review of an item that is gone.
 func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
+	x.forgetSpentSteps(old, l)
 	replaced := l == nil || old.GetPosted() != l.Posted
 	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
 		return

@@ -13,6 +13,7 @@ import (
 type retrier struct {
 	*step
 	note    string
+	afresh  bool
 	entered map[string]bool // keys, and patterns of after, that this step has gone into
 
 	dependents bool
@@ -23,7 +24,7 @@ type retrier struct {
 }
 
 func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
-	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, entered: map[string]bool{},
+	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, afresh: op.ForgetSteps, entered: map[string]bool{},
 		dependents: op.Dependents, found: map[string]bool{}, exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
 	r.anyStatus = op.Dependents // an earlier step or command may have sent the result back
 	if x.AtLevel(state.Level5) {
@@ -75,6 +76,9 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 	}
 	if r.tally.Changed++; !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
+		if r.afresh {
+			r.x.ForgetSteps(l)
+		}
 		board.Requeue(r.x, l, r.note)
 	}
 	return nil

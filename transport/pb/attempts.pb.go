@@ -798,11 +798,208 @@ func (x *RunRow) GetRemoved() uint64 {
 	return 0
 }
 
+// StepsQuery reads the stored steps of an item, in the order of their names.
+type StepsQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // if set, the read is refused unless that lease is held
+	Names         []string               `protobuf:"bytes,3,rep,name=names,proto3" json:"names,omitempty"`            // only these; the answer leaves out those that are not stored
+	Prefix        string                 `protobuf:"bytes,4,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	After         string                 `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`  // the next of the previous page
+	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"` // at most 1,000, which is the default
+	WithoutValues bool                   `protobuf:"varint,7,opt,name=without_values,json=withoutValues,proto3" json:"without_values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepsQuery) Reset() {
+	*x = StepsQuery{}
+	mi := &file_transport_pb_attempts_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepsQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepsQuery) ProtoMessage() {}
+
+func (x *StepsQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_attempts_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepsQuery.ProtoReflect.Descriptor instead.
+func (*StepsQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *StepsQuery) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *StepsQuery) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *StepsQuery) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *StepsQuery) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *StepsQuery) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *StepsQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *StepsQuery) GetWithoutValues() bool {
+	if x != nil {
+		return x.WithoutValues
+	}
+	return false
+}
+
+type StepsAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Steps         []*StepRow             `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepsAnswer) Reset() {
+	*x = StepsAnswer{}
+	mi := &file_transport_pb_attempts_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepsAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepsAnswer) ProtoMessage() {}
+
+func (x *StepsAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_attempts_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepsAnswer.ProtoReflect.Descriptor instead.
+func (*StepsAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *StepsAnswer) GetSteps() []*StepRow {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *StepsAnswer) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+type StepRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Step          *pb.JobStep            `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"` // of its value
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepRow) Reset() {
+	*x = StepRow{}
+	mi := &file_transport_pb_attempts_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepRow) ProtoMessage() {}
+
+func (x *StepRow) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_attempts_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepRow.ProtoReflect.Descriptor instead.
+func (*StepRow) Descriptor() ([]byte, []int) {
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *StepRow) GetStep() *pb.JobStep {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
+func (x *StepRow) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
 var File_transport_pb_attempts_proto protoreflect.FileDescriptor
 
 const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\n" +
-	"\x1btransport/pb/attempts.proto\x12\fraftboard.v1\x1a\x15fsm/pb/attempts.proto\x1a\x12fsm/pb/board.proto\"\xab\x01\n" +
+	"\x1btransport/pb/attempts.proto\x12\fraftboard.v1\x1a\x15fsm/pb/attempts.proto\x1a\x12fsm/pb/board.proto\x1a\x12fsm/pb/steps.proto\"\xab\x01\n" +
 	"\tLogsQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x1e\n" +
@@ -891,7 +1088,24 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\"\n" +
 	"\rbegan_wall_ms\x18\x03 \x01(\x03R\vbeganWallMs\x12\"\n" +
 	"\rended_wall_ms\x18\x04 \x01(\x03R\vendedWallMs\x12\x18\n" +
-	"\aremoved\x18\x05 \x01(\x04R\aremovedB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\aremoved\x18\x05 \x01(\x04R\aremoved\"\xbf\x01\n" +
+	"\n" +
+	"StepsQuery\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\x12\x14\n" +
+	"\x05names\x18\x03 \x03(\tR\x05names\x12\x16\n" +
+	"\x06prefix\x18\x04 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x06 \x01(\rR\x05limit\x12%\n" +
+	"\x0ewithout_values\x18\a \x01(\bR\rwithoutValues\"N\n" +
+	"\vStepsAnswer\x12+\n" +
+	"\x05steps\x18\x01 \x03(\v2\x15.raftboard.v1.StepRowR\x05steps\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"P\n" +
+	"\aStepRow\x12/\n" +
+	"\x04step\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobStepR\x04step\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytesB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_attempts_proto_rawDescOnce sync.Once
@@ -905,7 +1119,7 @@ func file_transport_pb_attempts_proto_rawDescGZIP() []byte {
 	return file_transport_pb_attempts_proto_rawDescData
 }
 
-var file_transport_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_transport_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_transport_pb_attempts_proto_goTypes = []any{
 	(*LogsQuery)(nil),          // 0: raftboard.v1.LogsQuery
 	(*LogsAnswer)(nil),         // 1: raftboard.v1.LogsAnswer
@@ -915,29 +1129,35 @@ var file_transport_pb_attempts_proto_goTypes = []any{
 	(*RunsQuery)(nil),          // 5: raftboard.v1.RunsQuery
 	(*RunsAnswer)(nil),         // 6: raftboard.v1.RunsAnswer
 	(*RunRow)(nil),             // 7: raftboard.v1.RunRow
-	(pb.ItemStatus)(0),         // 8: raftboard.board.v1.ItemStatus
-	(*pb.Count)(nil),           // 9: raftboard.board.v1.Count
-	(*pb.Process)(nil),         // 10: raftboard.board.v1.Process
-	(pb.EndedBy)(0),            // 11: raftboard.board.v1.EndedBy
-	(*pb.NamespaceCounts)(nil), // 12: raftboard.board.v1.NamespaceCounts
+	(*StepsQuery)(nil),         // 8: raftboard.v1.StepsQuery
+	(*StepsAnswer)(nil),        // 9: raftboard.v1.StepsAnswer
+	(*StepRow)(nil),            // 10: raftboard.v1.StepRow
+	(pb.ItemStatus)(0),         // 11: raftboard.board.v1.ItemStatus
+	(*pb.Count)(nil),           // 12: raftboard.board.v1.Count
+	(*pb.Process)(nil),         // 13: raftboard.board.v1.Process
+	(pb.EndedBy)(0),            // 14: raftboard.board.v1.EndedBy
+	(*pb.NamespaceCounts)(nil), // 15: raftboard.board.v1.NamespaceCounts
+	(*pb.JobStep)(nil),         // 16: raftboard.board.v1.JobStep
 }
 var file_transport_pb_attempts_proto_depIdxs = []int32{
-	8,  // 0: raftboard.v1.LogsAnswer.status:type_name -> raftboard.board.v1.ItemStatus
+	11, // 0: raftboard.v1.LogsAnswer.status:type_name -> raftboard.board.v1.ItemStatus
 	3,  // 1: raftboard.v1.LogsAnswer.attempts:type_name -> raftboard.v1.AttemptRow
-	9,  // 2: raftboard.v1.LogsAnswer.sums:type_name -> raftboard.board.v1.Count
+	12, // 2: raftboard.v1.LogsAnswer.sums:type_name -> raftboard.board.v1.Count
 	2,  // 3: raftboard.v1.LogsAnswer.pieces:type_name -> raftboard.v1.LogPiece
-	10, // 4: raftboard.v1.AttemptRow.process:type_name -> raftboard.board.v1.Process
-	11, // 5: raftboard.v1.AttemptRow.ended_by:type_name -> raftboard.board.v1.EndedBy
-	9,  // 6: raftboard.v1.AttemptRow.counts:type_name -> raftboard.board.v1.Count
-	10, // 7: raftboard.v1.ProcessRow.process:type_name -> raftboard.board.v1.Process
+	13, // 4: raftboard.v1.AttemptRow.process:type_name -> raftboard.board.v1.Process
+	14, // 5: raftboard.v1.AttemptRow.ended_by:type_name -> raftboard.board.v1.EndedBy
+	12, // 6: raftboard.v1.AttemptRow.counts:type_name -> raftboard.board.v1.Count
+	13, // 7: raftboard.v1.ProcessRow.process:type_name -> raftboard.board.v1.Process
 	7,  // 8: raftboard.v1.RunsAnswer.runs:type_name -> raftboard.v1.RunRow
-	12, // 9: raftboard.v1.RunRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	9,  // 10: raftboard.v1.RunRow.sums:type_name -> raftboard.board.v1.Count
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	15, // 9: raftboard.v1.RunRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	12, // 10: raftboard.v1.RunRow.sums:type_name -> raftboard.board.v1.Count
+	10, // 11: raftboard.v1.StepsAnswer.steps:type_name -> raftboard.v1.StepRow
+	16, // 12: raftboard.v1.StepRow.step:type_name -> raftboard.board.v1.JobStep
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_attempts_proto_init() }
@@ -952,7 +1172,7 @@ func file_transport_pb_attempts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_attempts_proto_rawDesc), len(file_transport_pb_attempts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -451,6 +451,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Runs
 	//	*ReadRequest_Review
 	//	*ReadRequest_Attachments
+	//	*ReadRequest_Steps
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1035,6 +1036,15 @@ func (x *ReadRequest) GetAttachments() *AttachmentsQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetSteps() *StepsQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Steps); ok {
+			return x.Steps
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1255,6 +1265,10 @@ type ReadRequest_Attachments struct {
 	Attachments *AttachmentsQuery `protobuf:"bytes,135,opt,name=attachments,proto3,oneof"`
 }
 
+type ReadRequest_Steps struct {
+	Steps *StepsQuery `protobuf:"bytes,136,opt,name=steps,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1362,6 +1376,8 @@ func (*ReadRequest_Runs) isReadRequest_Query() {}
 func (*ReadRequest_Review) isReadRequest_Query() {}
 
 func (*ReadRequest_Attachments) isReadRequest_Query() {}
+
+func (*ReadRequest_Steps) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4944,6 +4960,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Runs
 	//	*ReadResponse_Review
 	//	*ReadResponse_Attachments
+	//	*ReadResponse_Steps
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5535,6 +5552,15 @@ func (x *ReadResponse) GetAttachments() *AttachmentsAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetSteps() *StepsAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Steps); ok {
+			return x.Steps
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5755,6 +5781,10 @@ type ReadResponse_Attachments struct {
 	Attachments *AttachmentsAnswer `protobuf:"bytes,135,opt,name=attachments,proto3,oneof"`
 }
 
+type ReadResponse_Steps struct {
+	Steps *StepsAnswer `protobuf:"bytes,136,opt,name=steps,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -5862,6 +5892,8 @@ func (*ReadResponse_Runs) isReadResponse_Answer() {}
 func (*ReadResponse_Review) isReadResponse_Answer() {}
 
 func (*ReadResponse_Attachments) isReadResponse_Answer() {}
+
+func (*ReadResponse_Steps) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13241,7 +13273,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xd7\x18\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x8a\x19\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -13310,7 +13342,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04logs\x18\x84\x01 \x01(\v2\x17.raftboard.v1.LogsQueryH\x00R\x04logs\x12.\n" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x17.raftboard.v1.RunsQueryH\x00R\x04runs\x124\n" +
 	"\x06review\x18\x86\x01 \x01(\v2\x19.raftboard.v1.ReviewQueryH\x00R\x06review\x12C\n" +
-	"\vattachments\x18\x87\x01 \x01(\v2\x1e.raftboard.v1.AttachmentsQueryH\x00R\vattachmentsB\a\n" +
+	"\vattachments\x18\x87\x01 \x01(\v2\x1e.raftboard.v1.AttachmentsQueryH\x00R\vattachments\x121\n" +
+	"\x05steps\x18\x88\x01 \x01(\v2\x18.raftboard.v1.StepsQueryH\x00R\x05stepsB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -13588,7 +13621,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xd0\x19\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x84\x1a\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -13657,7 +13690,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04logs\x18\x84\x01 \x01(\v2\x18.raftboard.v1.LogsAnswerH\x00R\x04logs\x12/\n" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x18.raftboard.v1.RunsAnswerH\x00R\x04runs\x125\n" +
 	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06review\x12D\n" +
-	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachmentsB\b\n" +
+	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachments\x122\n" +
+	"\x05steps\x18\x88\x01 \x01(\v2\x19.raftboard.v1.StepsAnswerH\x00R\x05stepsB\b\n" +
 	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -14555,65 +14589,67 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*RunsQuery)(nil),            // 176: raftboard.v1.RunsQuery
 	(*ReviewQuery)(nil),          // 177: raftboard.v1.ReviewQuery
 	(*AttachmentsQuery)(nil),     // 178: raftboard.v1.AttachmentsQuery
-	(pb.LeaseState)(0),           // 179: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 180: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 181: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 182: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 183: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 184: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 185: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),           // 186: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 187: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 188: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 189: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 190: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 191: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 192: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 193: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 194: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 195: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 196: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 197: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 198: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 199: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 200: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 201: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 202: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 203: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 204: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 205: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 206: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 207: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 208: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 209: raftboard.v1.AttachmentsAnswer
-	(*pb.Entry)(nil),             // 210: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 211: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 212: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 213: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 214: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 215: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 216: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 217: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 218: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 219: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 220: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 221: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 222: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 223: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 224: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 225: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 226: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 227: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 228: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 229: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 230: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 231: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 232: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 233: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 234: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 235: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 236: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 237: raftboard.board.v1.Actor
+	(*StepsQuery)(nil),           // 179: raftboard.v1.StepsQuery
+	(pb.LeaseState)(0),           // 180: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 181: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 182: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 183: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 184: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 185: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 186: raftboard.board.v1.ItemStatus
+	(*ProcessRow)(nil),           // 187: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 188: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 189: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 190: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 191: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 192: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 193: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 194: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 195: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 196: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 197: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 198: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 199: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 200: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 201: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 202: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 203: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 204: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 205: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 206: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 207: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 208: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 209: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 210: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 211: raftboard.v1.StepsAnswer
+	(*pb.Entry)(nil),             // 212: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 213: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 214: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 215: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 216: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 217: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 218: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 219: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 220: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 221: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 222: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 223: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 224: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 225: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 226: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 227: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 228: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 229: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 230: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 231: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 232: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 233: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 234: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 235: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 236: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 237: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 238: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 239: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	156, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -14674,275 +14710,277 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	176, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
 	177, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
 	178, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	179, // 58: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	180, // 59: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 60: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 61: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	181, // 62: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	182, // 63: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	183, // 64: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 65: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	67,  // 66: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 67: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 68: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 69: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 70: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	184, // 71: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 72: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 73: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 74: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	185, // 75: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	182, // 76: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	36,  // 77: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	29,  // 78: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	186, // 79: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	38,  // 80: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	40,  // 81: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	187, // 82: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	188, // 83: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	157, // 84: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 85: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	183, // 86: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	61,  // 87: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	62,  // 88: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	64,  // 89: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	65,  // 90: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	66,  // 91: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	73,  // 92: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	74,  // 93: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	75,  // 94: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	81,  // 95: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	96,  // 96: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	83,  // 97: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	85,  // 98: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	84,  // 99: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	92,  // 100: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	93,  // 101: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	80,  // 102: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	68,  // 103: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	70,  // 104: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 105: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	87,  // 106: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	90,  // 107: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	88,  // 108: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	89,  // 109: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	91,  // 110: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	58,  // 111: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	189, // 112: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	190, // 113: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	191, // 114: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	192, // 115: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	193, // 116: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	194, // 117: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	195, // 118: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	196, // 119: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	197, // 120: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	198, // 121: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	42,  // 122: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	199, // 123: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 124: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 125: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 126: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 127: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 128: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	37,  // 129: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	39,  // 130: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	200, // 131: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	201, // 132: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	202, // 133: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	203, // 134: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	204, // 135: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	205, // 136: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	206, // 137: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	207, // 138: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	208, // 139: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	209, // 140: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	210, // 141: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	211, // 142: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	212, // 143: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	184, // 144: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	213, // 145: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	210, // 146: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	184, // 147: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	63,  // 148: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	210, // 149: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	211, // 150: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	184, // 151: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	67,  // 152: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	211, // 153: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	185, // 154: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	214, // 155: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	215, // 156: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	182, // 157: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	211, // 158: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 159: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	216, // 160: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 161: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 162: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	71,  // 163: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	184, // 164: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	184, // 165: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	185, // 166: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	215, // 167: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	217, // 168: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	217, // 169: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	218, // 170: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	216, // 171: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	219, // 172: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	220, // 173: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	182, // 174: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	221, // 175: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	76,  // 176: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	222, // 177: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	182, // 178: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	219, // 179: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	223, // 180: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	78,  // 181: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	77,  // 182: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	224, // 183: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	212, // 184: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	225, // 185: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 186: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	210, // 187: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	210, // 188: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	184, // 189: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	184, // 190: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	79,  // 191: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	82,  // 192: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	226, // 193: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	184, // 194: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	210, // 195: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	184, // 196: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	86,  // 197: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	95,  // 198: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	210, // 199: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	227, // 200: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	228, // 201: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	229, // 202: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	230, // 203: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	87,  // 204: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	231, // 205: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	95,  // 206: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	94,  // 207: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	214, // 208: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	216, // 209: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	215, // 210: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	224, // 211: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	232, // 212: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	233, // 213: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	211, // 214: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 215: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 216: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	98,  // 217: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	97,  // 218: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 219: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 220: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	100, // 221: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	99,  // 222: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	3,   // 223: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	180, // 224: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	105, // 225: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	210, // 226: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	106, // 227: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	107, // 228: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	109, // 229: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	157, // 230: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	184, // 231: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	101, // 232: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	102, // 233: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	108, // 234: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	219, // 235: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	210, // 236: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	184, // 237: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	112, // 238: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	113, // 239: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	114, // 240: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	234, // 241: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	226, // 242: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	118, // 243: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 244: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	82,  // 245: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	117, // 246: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 247: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	120, // 248: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	119, // 249: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	235, // 250: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	118, // 251: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 252: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	117, // 253: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 254: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	236, // 255: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	237, // 256: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	236, // 257: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 258: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	236, // 259: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 260: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	236, // 261: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	139, // 262: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	236, // 263: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	236, // 264: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 265: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	236, // 266: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	156, // 267: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	146, // 268: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	157, // 269: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 270: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	147, // 271: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	157, // 272: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	118, // 273: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	97,  // 274: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 275: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 276: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	101, // 277: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	103, // 278: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	110, // 279: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	115, // 280: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	121, // 281: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	123, // 282: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	125, // 283: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	127, // 284: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	129, // 285: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	131, // 286: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	133, // 287: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	135, // 288: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	137, // 289: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	140, // 290: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	142, // 291: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	144, // 292: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	146, // 293: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	148, // 294: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	150, // 295: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	154, // 296: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	152, // 297: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	99,  // 298: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 299: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 300: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	102, // 301: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	104, // 302: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	111, // 303: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	116, // 304: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	122, // 305: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	124, // 306: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	126, // 307: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	128, // 308: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	130, // 309: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	132, // 310: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	134, // 311: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	136, // 312: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	138, // 313: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	141, // 314: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	143, // 315: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	145, // 316: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	147, // 317: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	149, // 318: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	151, // 319: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	155, // 320: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	153, // 321: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	298, // [298:322] is the sub-list for method output_type
-	274, // [274:298] is the sub-list for method input_type
-	274, // [274:274] is the sub-list for extension type_name
-	274, // [274:274] is the sub-list for extension extendee
-	0,   // [0:274] is the sub-list for field type_name
+	179, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	180, // 59: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	181, // 60: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 61: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 62: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	182, // 63: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	183, // 64: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	184, // 65: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 66: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	67,  // 67: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 68: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 69: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 70: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 71: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	185, // 72: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 73: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 74: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 75: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	186, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	183, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	36,  // 78: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	29,  // 79: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	187, // 80: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	38,  // 81: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	40,  // 82: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	188, // 83: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	189, // 84: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	157, // 85: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 86: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	184, // 87: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	61,  // 88: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	62,  // 89: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	64,  // 90: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	65,  // 91: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	66,  // 92: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	73,  // 93: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	74,  // 94: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	75,  // 95: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	81,  // 96: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	96,  // 97: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	83,  // 98: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	85,  // 99: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	84,  // 100: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	92,  // 101: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	93,  // 102: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	80,  // 103: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	68,  // 104: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	70,  // 105: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 106: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	87,  // 107: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	90,  // 108: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	88,  // 109: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	89,  // 110: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	91,  // 111: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	58,  // 112: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	190, // 113: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	191, // 114: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	192, // 115: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	193, // 116: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	194, // 117: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	195, // 118: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	196, // 119: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	197, // 120: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	198, // 121: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	199, // 122: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	42,  // 123: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	200, // 124: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 125: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 126: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 127: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 128: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 129: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	37,  // 130: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	39,  // 131: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	201, // 132: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	202, // 133: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	203, // 134: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	204, // 135: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	205, // 136: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	206, // 137: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	207, // 138: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	208, // 139: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	209, // 140: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	210, // 141: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	211, // 142: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	212, // 143: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	213, // 144: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	214, // 145: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	185, // 146: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	215, // 147: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	212, // 148: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	185, // 149: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	63,  // 150: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	212, // 151: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	213, // 152: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	185, // 153: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	67,  // 154: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	213, // 155: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	186, // 156: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	216, // 157: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	217, // 158: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	183, // 159: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	213, // 160: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 161: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	218, // 162: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	69,  // 163: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 164: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	71,  // 165: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	185, // 166: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	185, // 167: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	186, // 168: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	217, // 169: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	219, // 170: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	219, // 171: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	220, // 172: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	218, // 173: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	221, // 174: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	222, // 175: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	183, // 176: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	223, // 177: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	76,  // 178: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	224, // 179: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	183, // 180: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	221, // 181: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	225, // 182: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	78,  // 183: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	77,  // 184: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	226, // 185: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	214, // 186: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	227, // 187: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 188: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	212, // 189: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	212, // 190: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	185, // 191: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	185, // 192: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	79,  // 193: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	82,  // 194: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	228, // 195: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	185, // 196: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	212, // 197: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	185, // 198: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	86,  // 199: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	95,  // 200: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	212, // 201: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	229, // 202: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	230, // 203: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	231, // 204: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	232, // 205: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	87,  // 206: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	233, // 207: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	95,  // 208: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	94,  // 209: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	216, // 210: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	218, // 211: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	217, // 212: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	226, // 213: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	234, // 214: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	235, // 215: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	213, // 216: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 217: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 218: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	98,  // 219: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	97,  // 220: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 221: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 222: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	100, // 223: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	99,  // 224: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	3,   // 225: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	181, // 226: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	105, // 227: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	212, // 228: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	106, // 229: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	107, // 230: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	109, // 231: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	157, // 232: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	185, // 233: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	101, // 234: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	102, // 235: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	108, // 236: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	221, // 237: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	212, // 238: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	185, // 239: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	112, // 240: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	113, // 241: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	114, // 242: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	236, // 243: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	228, // 244: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	118, // 245: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 246: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	82,  // 247: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	117, // 248: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 249: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	120, // 250: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	119, // 251: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	237, // 252: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	118, // 253: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 254: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	117, // 255: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 256: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	238, // 257: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	239, // 258: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	238, // 259: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 260: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	238, // 261: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 262: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	238, // 263: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	139, // 264: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	238, // 265: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	238, // 266: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 267: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	238, // 268: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	156, // 269: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	146, // 270: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	157, // 271: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 272: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	147, // 273: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	157, // 274: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	118, // 275: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	97,  // 276: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 277: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 278: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	101, // 279: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	103, // 280: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	110, // 281: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	115, // 282: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	121, // 283: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	123, // 284: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	125, // 285: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	127, // 286: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	129, // 287: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	131, // 288: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	133, // 289: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	135, // 290: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	137, // 291: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	140, // 292: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	142, // 293: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	144, // 294: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	146, // 295: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	148, // 296: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	150, // 297: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	154, // 298: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	152, // 299: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	99,  // 300: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 301: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 302: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	102, // 303: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	104, // 304: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	111, // 305: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	116, // 306: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	122, // 307: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	124, // 308: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	126, // 309: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	128, // 310: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	130, // 311: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	132, // 312: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	134, // 313: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	136, // 314: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	138, // 315: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	141, // 316: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	143, // 317: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	145, // 318: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	147, // 319: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	149, // 320: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	151, // 321: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	155, // 322: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	153, // 323: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	300, // [300:324] is the sub-list for method output_type
+	276, // [276:300] is the sub-list for method input_type
+	276, // [276:276] is the sub-list for extension type_name
+	276, // [276:276] is the sub-list for extension extendee
+	0,   // [0:276] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15012,6 +15050,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Runs)(nil),
 		(*ReadRequest_Review)(nil),
 		(*ReadRequest_Attachments)(nil),
+		(*ReadRequest_Steps)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[57].OneofWrappers = []any{
@@ -15069,6 +15108,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Runs)(nil),
 		(*ReadResponse_Review)(nil),
 		(*ReadResponse_Attachments)(nil),
+		(*ReadResponse_Steps)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[73].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[94].OneofWrappers = []any{

@@ -123,3 +123,16 @@ func Runs(rev uint64, a *wirepb.RunsAnswer) Object {
 	o.AddSet("next", a.GetNext())
 	return o
 }
+
+// Steps is a page of the stored steps of an item.
+func Steps(key string, page *wirepb.StepsAnswer) Object {
+	o := Obj("key", key, "steps", Each(page.GetSteps(), func(row *wirepb.StepRow) Object {
+		step := Obj("name", row.Step.Name, "bytes", row.Bytes, "generation", row.Step.Generation, "author", row.Step.Author, "time", Time(row.Step.WallMs))
+		if len(row.Step.Value) > 0 {
+			step.Add("value", Raw(row.Step.Value))
+		}
+		return step
+	}))
+	o.AddSet("next", page.GetNext())
+	return o
+}

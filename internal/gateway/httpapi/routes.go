@@ -16,7 +16,7 @@ func (a *api) groups() []group {
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(), attachmentRoutes(),
-		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(),
+		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

@@ -44,8 +44,9 @@ func retryItems(q *request, in *struct {
 	steeredItems
 	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
 	Dependents bool   `json:"dependents,omitempty" doc:"Also redo the done and held items that used a result which is or was sent back. The default status is then parked."`
+	Afresh     bool   `json:"forget_steps,omitempty" doc:"Drop the stored steps of the items, so that they run all again. The default status is then parked."`
 }) (jsonform.Object, error) {
-	if in.Dependents && in.Status == nil {
+	if (in.Dependents || in.Afresh) && in.Status == nil {
 		in.Status = oneOrMore{"parked"}
 	}
 	switch {
@@ -57,7 +58,7 @@ func retryItems(q *request, in *struct {
 		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed", "a retry cannot take stalled or retrying items")
 	}
 	o, err := in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
-		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note, Dependents: in.Dependents})
+		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note, Dependents: in.Dependents, ForgetSteps: in.Afresh})
 	})
 	if res := endedOtherwise(err); res != nil {
 		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)

@@ -72,8 +72,8 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 		return want, refusal.BadField("board", "the list of boards belongs to no board", "leave board empty")
 	case cluster && want.Kind == node.AtLeast:
 		return want, refusal.BadField("consistency", "the list of boards has no rev to wait for", "use linearizable or stale")
-	case request.GetReview() != nil && want.Kind == node.AtLeast:
-		return want, refusal.BadField("consistency", "reviews and pointers have no rev to wait for", "use linearizable or stale")
+	case (request.GetReview() != nil || request.GetSteps() != nil) && want.Kind == node.AtLeast:
+		return want, refusal.BadField("consistency", "steps, reviews and pointers have no rev to wait for", "use linearizable or stale")
 	case !cluster && request.Board == "":
 		return want, refusal.BadField("board", "the query names no board", `name one; "default" exists by itself`)
 	}
@@ -143,6 +143,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return readAttachments(b, q.Attachments, answer)
 	case *wirepb.ReadRequest_Review:
 		return readReview(b, actor, q.Review, answer)
+	case *wirepb.ReadRequest_Steps:
+		return readSteps(b, q.Steps, answer)
 	case *wirepb.ReadRequest_Logs:
 		return readLogs(b, actor, q.Logs, answer)
 	case *wirepb.ReadRequest_Search:
@@ -433,7 +435,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
-		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review:
+		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review, *wirepb.ReadRequest_Steps:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

@@ -37,6 +37,8 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(q.History.Key)
 	case *wirepb.ReadRequest_Attachments:
 		return keys(keyOfFiles(q.Attachments))
+	case *wirepb.ReadRequest_Steps:
+		return keys(q.Steps.GetKey())
 	case *wirepb.ReadRequest_Logs:
 		return keys(q.Logs.GetKey())
 	case *wirepb.ReadRequest_Review:

@@ -53,6 +53,8 @@ func (a *app) howToRemove(u *wirepb.RoomUse, rev uint64) string {
 	switch {
 	case u.GetNamespace() == state.TranscriptUse && u.GetLargestKey() == "":
 		return "raftboard transcript archive --help says how to remove messages"
+	case u.GetNamespace() == boardpb.StepsUse:
+		return a.console.Hint("steps go when their item is done or removed; {why $key} shows what that one waits for", u.GetLargestKey())
 	case u.GetMode() == boardpb.Mode_MODE_APPEND:
 		return a.console.Hint("{delete $key} removes that key with all its items", u.GetLargestKey())
 	case u.GetMode() == boardpb.Mode_MODE_LEASED:

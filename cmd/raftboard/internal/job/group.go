@@ -114,7 +114,7 @@ func (p *Process) Wait(ctx context.Context) error {
 		defer close(stopped)
 		p.stop(ended)
 	})
-	err := exitError(p.group.Cmd.Wait())
+	err := AsExitError(p.group.Cmd.Wait())
 	p.waited()
 	close(ended)
 	if !unhook() {
@@ -143,7 +143,8 @@ func (p *Process) stop(ended <-chan struct{}) {
 	killTrees(p.census, &p.tree)
 }
 
-func exitError(err error) error {
+// AsExitError gives the error of a process that has failed the status that a shell would report.
+func AsExitError(err error) error {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
 		return err

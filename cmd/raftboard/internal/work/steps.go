@@ -1,0 +1,146 @@
+package work
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/gateway/lease"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) stepCommand() *cobra.Command {
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...]", Short: "Run a part of a job once, however often its item is tried",
+		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed. A later
+attempt at the item prints that again, on any machine, and does not run CMD. Files that CMD writes are not stored.
+
+If CMD fails, step stores nothing and exits with its status. Output that is too large, or is not text,
+parks the item, because every attempt would pay for it in vain.`,
+		Example: `raftboard run --claim claims/report -- raftboard step fetch -- echo fetched`,
+		Args:    cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			if c.ArgsLenAtDash() != 1 || len(args) < 2 {
+				return exitcode.Usagef("write it as: step NAME -- CMD", "step needs a name, and a command after --")
+			}
+			held, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
+			if err != nil {
+				return exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}; in a batch, set RAFTBOARD_LEASE to the lease of one item"),
+					"step works only inside a command of work or run")
+			}
+			cfg, err := a.remote.ClientConfig()
+			if err == nil {
+				a.remote.Conn, err = client.Dial(cfg) // Connect would fail the job during an outage
+			}
+			if err != nil {
+				return err
+			}
+			return a.step(ctx, held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
+		}})
+	return c
+}
+
+func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
+	ran := false
+	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) ([]byte, error) {
+		ran = true
+		return a.outputOfStep(ctx, name, argv)
+	})
+	if ran && (errors.Is(err, client.ErrTooLarge) || errors.Is(err, errUnfitOutput)) {
+		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true, Reason: a.g.Mask(err.Error())}
+		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
+		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: errors.Join(err, notParked).Error()}
+	} else if err != nil {
+		return cli.Refused(err)
+	}
+	if !ran {
+		a.console.Warn("the step %s has run before, so its stored output is used", name)
+	}
+	text := string(value) + "\n"
+	_ = json.Unmarshal(value, &text) // a program may have stored any JSON, which is printed as it is
+	_, err = fmt.Fprint(a.console.Stdout, text)
+	return err
+}
+
+var errUnfitOutput = errors.New("write it to a file of the result instead, and then retry the item")
+
+// outputOfStep leaves stopping the command to the worker, which signals all processes of its job.
+func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {
+	var out stepOutput
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = a.console.Stdin, &out, a.console.Stderr, 2*time.Second
+	err := job.AsExitError(cmd.Run())
+	exit, failed := errors.AsType[*job.ExitError](err)
+	switch {
+	case len(out) > state.MaxValueBytes:
+		return nil, fmt.Errorf("the output of the step %q is too large, at over 1 MiB; %w", name, errUnfitOutput)
+	case failed:
+		_, _ = a.console.Stdout.Write(out) // it may say why
+		return nil, &exitcode.Silent{Status: exit.Status}
+	case ctx.Err() != nil, err != nil && !errors.Is(err, exec.ErrWaitDelay): // a command that was stopped halfway may still exit with 0
+		return nil, cmp.Or(ctx.Err(), err)
+	case !utf8.Valid(out) || bytes.IndexByte(out, 0) >= 0:
+		return nil, fmt.Errorf("the output of the step %q is not UTF-8 text; %w", name, errUnfitOutput)
+	}
+	return jsonform.AppendString(nil, string(out)), nil
+}
+
+// stepOutput closes the pipe once it has more than any board takes.
+type stepOutput []byte
+
+func (o *stepOutput) Write(p []byte) (int, error) {
+	if *o = append(*o, p...); len(*o) > state.MaxValueBytes {
+		return 0, errUnfitOutput
+	}
+	return len(p), nil
+}
+
+func (a *app) stepsCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "steps KEY", Short: "List the stored steps from which an item's next attempt resumes",
+		Long: `-o json adds their results. An item that is done has no steps. To run them again, give retry --forget-steps.`,
+		Example: `raftboard post claims/half 1
+raftboard run --claim claims/half -- sh -c 'raftboard step plan -- echo a; exit 1' || raftboard steps claims/half`,
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			all, q := &wirepb.StepsAnswer{}, &wirepb.StepsQuery{Key: args[0], WithoutValues: !a.console.Out.Machine()}
+			for more := true; more; more = q.After != "" {
+				page, _, err := b.Steps(ctx, q, a.remote.Reading())
+				if err != nil {
+					return cli.Refused(err)
+				}
+				all.Steps, q.After = append(all.Steps, page.Steps...), page.Next
+			}
+			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
+			for _, row := range all.Steps {
+				view.Table.Row(row.Step.Name, render.Bytes(row.Bytes), row.Step.Author, cli.Num(row.Step.Generation), render.Time(row.Step.WallMs))
+				view.Names = append(view.Names, row.Step.Name)
+			}
+			if len(all.Steps) == 0 && !a.console.Out.Machine() {
+				a.console.Warn("%s has no stored steps; an item keeps them only until it is done", q.Key)
+				return nil
+			}
+			return a.console.Out.Print(view)
+		}})
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}

@@ -1,0 +1,98 @@
+package board
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operation store_steps. Like a heartbeat, it renews the lease, takes no rev and leaves no event.
+var storeStepsOp = keyOp(operation[*boardpb.StoreSteps]{level: state.Level5, role: writers, surface: leaseSurface, flags: says | needsLoop,
+	check: checkSteps, apply: storeSteps})
+
+func checkStepName(name string) *boardpb.Result {
+	if name == "" || strings.ContainsFunc(name, unicode.IsControl) {
+		return bad("name", "a step needs a name of one line, without control characters")
+	}
+	return checkText("name", name, boardpb.MaxStepNameBytes)
+}
+
+func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
+	if n := len(o.Steps); n == 0 || n > boardpb.MaxStepsAtOnce {
+		return bad("steps", "give 1 to %d steps at a time, not %d", boardpb.MaxStepsAtOnce, n)
+	}
+	named, size := make(map[string]bool, len(o.Steps)), 0
+	for _, step := range o.Steps {
+		if r := checkStepName(step.GetName()); r != nil {
+			return r
+		}
+		if named[step.Name] {
+			return bad("steps", "%q stands twice", step.Name)
+		}
+		if named[step.Name], size = true, size+len(step.Value); len(step.Value) > 0 {
+			if r := checkValue("value", step.Value); r != nil {
+				return r
+			}
+		}
+	}
+	if size > state.MaxValueBytes {
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "steps", Got: uint64(size), Limit: state.MaxValueBytes,
+			Message: fmt.Sprintf("steps: %d bytes together, at most %d", size, state.MaxValueBytes), Hint: "store fewer at a time"}
+	}
+	return nil
+}
+
+func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
+	if r := OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}); r != nil {
+		return r
+	}
+	for _, step := range o.Steps {
+		if r := checkSize(x, x.Space(o.Key).MaxValueBytes, o.Key, len(step.Value)); r != nil {
+			return r
+		}
+	}
+	if need := x.StepGrowth(o); need > 0 {
+		if r := RoomFor(x, o.Key, need); r != nil {
+			return r
+		}
+	}
+	l := renew(x, x.Lease(o.Key), nil)
+	for _, step := range o.Steps {
+		x.PutStep(l, step)
+	}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
+}
+
+// CheckStepsRead refuses what storing these steps would be refused for, so that a job does not run them in vain.
+// Without a generation, the item need not be held.
+func CheckStepsRead(b *state.Board, key string, generation uint64, names []string) *boardpb.Result {
+	if !b.AtLevel(state.Level5) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: key, Hint: "upgrade all nodes, and let the level rise",
+			Message: fmt.Sprintf("steps need feature level 5, and the cluster is at level %d", b.Cluster().Level)}
+	}
+	if len(names) > boardpb.MaxStepsAtOnce {
+		return bad("name", "give at most %d names at a time, not %d", boardpb.MaxStepsAtOnce, len(names))
+	}
+	for _, name := range names {
+		if r := checkStepName(name); r != nil {
+			return r
+		}
+	}
+	l := b.Lease(key)
+	if generation == 0 && !l.GetPosted() && len(l.GetPrevious()) == 0 && l.GetState() != held {
+		_, _, _, _, r := Get(b, key)
+		return r
+	}
+	if generation == 0 || l.GetState() == held && l.Generation == generation {
+		return nil
+	}
+	r := &boardpb.Result{Code: boardpb.Code_CODE_STALE_LEASE, Key: key, YourGeneration: generation, Generation: l.GetGeneration(), Holder: l.GetOwner()}
+	if r.Generation <= generation {
+		r.Code = boardpb.Code_CODE_NO_LEASE
+	}
+	describeEnding(l, r)
+	return r
+}

@@ -1,0 +1,183 @@
+package state
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+var jobStepTable = new(plainTable[*boardpb.JobStep]) // constant: by item and name
+
+const (
+	jobStepOverhead = 512 // it covers the record and its indexes, so the memory budget needs no further price
+	// So many steps of an item go even if the entry's budget is spent, because a follow-up holds up all claims.
+	stepsDroppedAtOnce = 16
+)
+
+func jobStepID(key, name string) string { return key + "\x00" + name }
+
+func idOfJobStep(v *boardpb.JobStep) string { return jobStepID(v.Key, v.Name) }
+
+func (e *encoder) jobStep(board string, v *boardpb.JobStep) Sum {
+	e.start('l', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+// jobStepBytes is what a step counts for against the board's cap. One without a value does not exist.
+func jobStepBytes(v *boardpb.JobStep) uint64 {
+	if len(v.GetValue()) == 0 {
+		return 0
+	}
+	return uint64(jobStepOverhead + 2*(len(v.Key)+len(v.Name)) + len(v.Value))
+}
+
+// StepGrowth is how many more live bytes the board would have with these steps, whose names differ.
+func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
+	var before, after uint64
+	for _, step := range o.Steps {
+		old, _ := lookup(x, jobStepTable, jobStepID(o.Key, step.Name))
+		before, after = before+jobStepBytes(old), after+jobStepBytes(&boardpb.JobStep{Key: o.Key, Name: step.Name, Value: step.Value})
+	}
+	return after - min(before, after)
+}
+
+// PutStep stages a step of a held item, or drops it if it has no value.
+func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
+	id := jobStepID(l.Key, step.Name)
+	if x.dropStep(id); len(step.Value) > 0 {
+		v := &boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: bytes.Clone(step.Value), Generation: l.Generation,
+			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l)}
+		x.head.liveBytes += jobStepBytes(v)
+		jobStepTable.put(x, id, v, false)
+	}
+}
+
+func (x *Txn) dropStep(id string) {
+	x.s.budget.Spend(3 * budget.Read)
+	if old, found := lookup(x, jobStepTable, id); found {
+		x.head.liveBytes -= jobStepBytes(old)
+		jobStepTable.put(x, id, nil, true)
+	}
+}
+
+// eachStep visits the committed steps of an item, from a name on.
+func (x *Txn) eachStep(key, from string, each func(id string, v *boardpb.JobStep) bool) {
+	jobStepTable.on(x.b).index.Ascend(jobStepID(key, from), func(id string, r *Record[*boardpb.JobStep]) bool {
+		return r.newest().Key == key && each(id, r.newest())
+	})
+}
+
+// ForgetSteps makes the next attempt at an item start afresh.
+func (x *Txn) ForgetSteps(l *boardpb.Lease) {
+	if !isEmpty(x, jobStepTable) {
+		x.dropSteps(&boardpb.FollowUp{Kind: stepsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}})
+	}
+}
+
+// dropSteps drops the steps of the generations up to that of f, and leaves a follow-up for those that do not fit.
+func (x *Txn) dropSteps(f *boardpb.FollowUp) {
+	next, seen := "", 0
+	x.eachStep(f.Key, f.From, func(id string, v *boardpb.JobStep) bool {
+		if seen++; seen > stepsDroppedAtOnce && x.s.budget.Spent() {
+			next = v.Name
+		} else if v.Generation <= f.Made.GetGeneration() {
+			x.dropStep(id)
+		}
+		return next == ""
+	})
+	if next != "" {
+		x.putFollowUp(&boardpb.FollowUp{Kind: stepsLeft, Key: f.Key, From: next, Made: f.Made})
+	} else if x.followUp(stepsLeft, f.Key) != nil {
+		x.endFollowUp(f)
+	}
+}
+
+// forgetSpentSteps runs when the record of an item changes from old to l, which is nil if the record goes.
+func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
+	if old == nil || isEmpty(x, jobStepTable) {
+		return
+	}
+	var spent bool
+	switch {
+	case l == nil, isDone(l) && !isDone(old), old.Posted && !l.Posted:
+		spent = true
+	case isHeld(l):
+		spent = l.Generation != old.Generation && len(l.Needs)+len(l.After) > 0 && x.hasNewerResults(l)
+	case l.Posted:
+		spent = !old.Posted || !slices.Equal(old.Needs, l.Needs) || !slices.Equal(old.After, l.After)
+	default: // a key without an item may serve as a lock, whose next holder has other work
+		spent = isHeld(old) && (l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED || x.Key(l.Key).Deleted())
+	}
+	if spent {
+		x.ForgetSteps(old)
+	}
+}
+
+// hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. Every grant
+// asks this, so all of those steps rest on the same results.
+func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
+	var step *boardpb.JobStep
+	if x.eachStep(l.Key, "", func(_ string, v *boardpb.JobStep) bool { step = v; return false }); step == nil {
+		return false
+	}
+	for _, entry := range slices.Concat(l.Needs, l.After) {
+		p, _ := ParsePattern(entry)
+		leaseTable.on(x.b).index.Ascend(p.Prefix(), func(key string, r *Record[storedLease]) bool {
+			x.s.budget.Spend(budget.Key)
+			if (r.newest().now.Rev > step.InputsRev || !x.leaseUnchanged(key)) && p.Match(key) && key != l.Key {
+				source := x.Lease(key)
+				newer = source.GetPosted() && (p.Literal() || Covers(p, source)) &&
+					(isDone(source) && lineage.StatusRev(source) > step.InputsRev || source.Retried.GetRev() > step.InputsRev)
+			}
+			return !newer && !p.Literal() && strings.HasPrefix(key, p.Prefix())
+		})
+		if newer {
+			return true
+		}
+	}
+	return false
+}
+
+// Steps visits the steps of an item in the order of their names, from one on, until each returns false.
+func (b *Board) Steps(key, from string, each func(*boardpb.JobStep) bool) {
+	dropping, _ := followUpTable.in(b.published).get(followUpID(stepsLeft, key), b.at)
+	jobStepTable.in(b.published).ascend(jobStepID(key, from), b.at, func(_ string, v *boardpb.JobStep) bool {
+		return v.Key == key && (v.Generation <= dropping.GetMade().GetGeneration() || each(v))
+	})
+}
+
+func (f *forking) jobSteps() {
+	jobStepTable.walk(f.then, func(v *boardpb.JobStep) bool {
+		return v.Rev > f.then.Rev() || f.b.packedLease(v.Key) == nil || f.carry("job_step", v, jobStepBytes(v))
+	})
+}
+
+func (s *soundness) jobSteps() {
+	jobStepTable.on(s.b).scan(func(_ string, r *Record[*boardpb.JobStep]) bool {
+		v := r.newest()
+		s.bytes += jobStepBytes(v)
+		_, dropping := followUpTable.on(s.b).get(followUpID(stepsLeft, v.Key))
+		return s.must((dropping || v.Generation <= s.b.lease(v.Key).GetGeneration()) && v.Name != "" && len(v.Name) <= boardpb.MaxStepNameBytes &&
+			len(v.Value) > 0 && len(v.Value) <= MaxValueBytes && v.WallMs >= 0 && v.WallMs <= lastWallMs, "a step of %q is not valid", v.Key)
+	})
+}
+
+// withoutSteps is a board's head for a backup that leaves its steps out.
+func withoutSteps(b *Board, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
+	if b == nil || jobStepTable.in(b.published).len() == 0 {
+		return r
+	}
+	r = proto.CloneOf(r)
+	jobStepTable.all(b.published, func(v *boardpb.JobStep) bool {
+		r.GetHead().LiveBytes -= jobStepBytes(v)
+		return true
+	})
+	return r
+}

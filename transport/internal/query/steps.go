@@ -1,0 +1,46 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+const stepsPerPage, stepBytesPerPage = 1000, 1 << 20
+
+func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	if refused := board.CheckStepsRead(b, q.GetKey(), q.GetGeneration(), q.GetNames()); refused != nil {
+		return board.Explain(refused)
+	}
+	out, size, limit := &wirepb.StepsAnswer{}, 0, int(min(cmp.Or(q.Limit, stepsPerPage), stepsPerPage))
+	add := func(v *boardpb.JobStep) bool {
+		if !strings.HasPrefix(v.Name, q.Prefix) {
+			return false
+		}
+		row := &wirepb.StepRow{Step: &boardpb.JobStep{Name: v.Name, Generation: v.Generation, Author: v.Author, WallMs: v.WallMs}, Bytes: uint64(len(v.Value))}
+		if !q.WithoutValues {
+			row.Step.Value = v.Value
+		}
+		if size += len(v.Name) + len(row.Step.Value); len(out.Steps) == limit || len(out.Steps) > 0 && size > stepBytesPerPage {
+			out.Next = out.Steps[len(out.Steps)-1].Step.Name
+			return false
+		}
+		out.Steps = append(out.Steps, row)
+		return true
+	}
+	if len(q.Names) == 0 {
+		b.Steps(q.Key, max(q.Prefix, q.After+"\x00"), add)
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.Names))) {
+		if name > q.After && out.Next == "" {
+			b.Steps(q.Key, name, func(v *boardpb.JobStep) bool { return v.Name == name && add(v) })
+		}
+	}
+	answer.Answer = &wirepb.ReadResponse_Steps{Steps: out}
+	return nil
+}
