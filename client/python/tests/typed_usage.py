@@ -11,6 +11,7 @@ def blocking(board: Board) -> None:
     assert_type(next(board.watch("facts/*")), Event)
     with board.claim(next="claims/*") as lease:
         assert_type(lease.complete(1), Result)
+        assert_type(lease.step("plan", lambda: ["a"], returns=list[str]), list[str])
         assert_type(lease.retried, Retried | None)
         with lease.lock("src") as lock:
             assert_type(lock, Lock)

@@ -30,6 +30,7 @@ from ._records import (
     Result,
     Retried,
     SharedFile,
+    Step,
 )
 from ._results import Removed
 from ._rules import Budget, Rate, Rule
@@ -102,6 +103,7 @@ __all__ = [
     "Standing",
     "Standings",
     "Steered",
+    "Step",
     "StopWork",
     "Stuck",
     "Trace",

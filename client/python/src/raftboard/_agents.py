@@ -7,6 +7,8 @@ from typing import Any
 
 from ._errors import Error, NotFound, is_unknown_to_node
 from ._inbox import _Attempt, _job
+from ._jobagent import separate_job
+from ._lease import ItemGrant
 from ._records import Object, Result, SharedFile, encode
 from ._search import SearchCalls
 from ._session import Request, get, post
@@ -26,17 +28,18 @@ class AgentCalls(SearchCalls):
         """Return what others wrote, as fenced text that fits a budget of tokens.
 
         With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
-        With the `lease` of a job, or under `raftboard work`, the other jobs of your name count as others.
+        With a `lease`, in a concurrent job and under `raftboard work`, the other jobs of your name count as others.
         """
 
         async def read(whose: Object) -> str:
             request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None, **whose)
             return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
 
+        job = _job(self._session, lease)
         try:
-            return await read(_job(lease))
+            return await read(job)
         except Error as error:
-            if not _job(lease) or not (is_unknown_to_node(error) or error.code == "not_active"):
+            if not job or not (is_unknown_to_node(error) or error.code == "not_active"):
                 raise
         return await read({"mine": True})  # A node before 0.5.0 cannot tell jobs apart.
 
@@ -83,18 +86,18 @@ class AgentCalls(SearchCalls):
             return Result.parse({"outcome": "ok"})
         return await self._write(post("transcript/accept", token=token))
 
-    async def memory(self, command: Mapping[str, Any]) -> str:
+    async def memory(self, command: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
         """Run a memory command on the shared files: view, create, str_replace, insert, delete or rename.
 
         The text is for the model, and also tells it of a refusal that it can mend. Claude's
-        memory tool starts its paths with /memories, so that stands for /shared_memory.
+        memory tool starts its paths with /memories, so that stands for /shared_memory. `call_tool` explains `lease`.
         """
         command = dict(command)
         for name in ("path", "old_path", "new_path"):
             if isinstance(command.get(name), str):
                 command[name] = re.sub(r"^/memories(?=/|$)", "/shared_memory", command[name])
         wait = LONGEST_TOOL_WAIT if command.get("command") == "wait" else 0
-        return await self._observe(Request("POST", "memory", encode(command), wait=wait, as_agent=True))
+        return await self._observe(Request("POST", "memory", encode(command), wait=wait), lease)
 
     async def read_file(self, path: str) -> SharedFile | None:
         """Read a shared file by its path or id, or an earlier version as "f-3@2". A missing file gives None.
@@ -102,7 +105,7 @@ class AgentCalls(SearchCalls):
         The text is plain, without the fence for a model. Reading the current version counts as a view.
         """
         try:
-            answer = await self._send(Request("GET", f"files/{path.lstrip('/')}", as_agent=True))
+            answer = await self._send_as_agent(Request("GET", f"files/{path.lstrip('/')}"))
         except NotFound as error:
             if "key" not in error.json:  # The board itself is missing.
                 raise
@@ -119,23 +122,35 @@ class AgentCalls(SearchCalls):
 
     async def notice(self) -> str:
         """Return a line about files that others have changed, or "". Each change is told once."""
-        answer = await self._send(Request("POST", "notice", as_agent=True))
+        answer = await self._send_as_agent(Request("POST", "notice"))
         return str(answer.get("file", {}).get("notice", ""))
 
     async def tools(self, *toolsets: str) -> list[Object]:
         """Return the name, description and input_schema of each tool for a model."""
         return list((await self._send(get("tools", toolsets=",".join(toolsets) or None)))["tools"])
 
-    async def call_tool(self, name: str, arguments: Mapping[str, Any]) -> str:
-        """Run a model's tool call, and return the text for the model as `memory` does."""
+    async def call_tool(self, name: str, arguments: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
+        """Run a model's tool call, and return the text for the model as `memory` does.
+
+        With the `lease` of a worker's running job, the call is that job's own, as it is by default in a concurrent
+        job. Pass it in a thread that the job starts, or to bind a serial worker's model to its item.
+        """
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
         searches = name == "bb_search" or arguments.get("about")
         wait = LONGEST_TOOL_WAIT if waits else self._search_wait if searches else 0
-        return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait, as_agent=True))
+        return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait), lease)
 
-    async def _observe(self, request: Request) -> str:
+    async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
+        hold = separate_job(self._session) if lease is None else lease._held
+        if hold and hold.session is self._session and (agent := hold.agent):
+            return await self._send(agent.own(request))
+        if lease is not None:
+            raise ValueError("this is not the lease of a job that this client's worker is running: leave lease out")
+        return await self._send(replace(request, as_agent=True))
+
+    async def _observe(self, request: Request, lease: ItemGrant | None) -> str:
         try:
-            return str((await self._send(request))["text"])
+            return str((await self._send_as_agent(request, lease))["text"])
         except Error as error:
             if "text" not in error.json:
                 raise

@@ -137,19 +137,6 @@ class BatchCalls(QueueCalls):
             with leases[0]._held.journal.capturing(capture_output):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
-        worker = BatchWorker(
-            self,
-            pattern,
-            ttl,
-            until_empty,
-            max_attempts,
-            retry_after,
-            stop,
-            time_limit,
-            back_off_alone,
-            ride_out,
-            keep_failed,
-            checked,
-            size,
-        )
+        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
+        worker = BatchWorker(self, pattern, *options, checked, size)
         return await worker.run(concurrency)

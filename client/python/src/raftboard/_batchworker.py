@@ -12,6 +12,7 @@ from ._causes import RetryAfter, StopWork, holds_up_files, is_interruption, is_s
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import ChainedClaim, Claim, Hold, warn_of_inputs, writes_under
+from ._jobagent import as_agent
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
 from ._records import Object
@@ -146,7 +147,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         holds[0].journal.carry([hold.journal for hold in holds[1:]])
         try:
             warn_of_inputs(holds)
-            with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds):
+            with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds), as_agent(claim, holds):
                 outcomes = await self.function(leases)
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):

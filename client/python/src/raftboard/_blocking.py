@@ -4,7 +4,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from ._batchworker import BatchJob, BatchWorker, returned_for
 from ._block import AsyncBlock
@@ -16,6 +16,7 @@ from ._jobs import JobThreads
 from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
+from ._steps import run_step
 from ._watch import AsyncWatch
 from ._worker import Flag, Worker, WorkSummary
 
@@ -102,6 +103,14 @@ class Lock(PathGrant, _BlockingGrant):
 class Lease(ItemGrant, _BlockingGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
+    @overload
+    def step(self, name: str, function: Callable[[], object], *, returns: type[T]) -> T: ...
+    @overload
+    def step(self, name: str, function: Callable[[], object], *, returns: object = ...) -> Any: ...
+    def step(self, name: str, function: Callable[[], object], *, returns: object = Any) -> Any:
+        return drive(run_step(self._held, BlockingRunner(), name, function, returns))
+
+    step.__doc__ = AsyncLease.step.__doc__
     download = _call(AsyncLease.download)
     complete = _call(AsyncLease.complete)
     fail = _call(AsyncLease.fail)
@@ -168,6 +177,7 @@ class Board(Client):
     results = _iterate(AsyncBoard.results)
     removed = _call(AsyncBoard.removed)
     claims = _iterate(AsyncBoard.claims)
+    steps = _iterate(AsyncBoard.steps)
     counts = _call(AsyncBoard.counts)
     logs = _call(AsyncBoard.logs)
     follow_logs = _iterate(AsyncBoard.follow_logs)
@@ -258,20 +268,8 @@ class Board(Client):
                 raise StopWork("Board.work needs a plain function: use AsyncBoard for an async one")
             return result
 
-        worker = Worker(
-            self._async,
-            pattern,
-            ttl,
-            until_empty,
-            max_attempts,
-            retry_after,
-            stop,
-            time_limit,
-            back_off_alone,
-            ride_out,
-            keep_failed,
-            call,
-        )
+        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
+        worker = Worker(self._async, pattern, *options, call)
         with closing(threads):
             return drive(worker.run(concurrency))
 
@@ -310,21 +308,8 @@ class Board(Client):
             run = leases[0]._held.journal.capturing(capture_output)(partial(job, leases))
             return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
-        worker = BatchWorker(
-            self._async,
-            pattern,
-            ttl,
-            until_empty,
-            max_attempts,
-            retry_after,
-            stop,
-            time_limit,
-            back_off_alone,
-            ride_out,
-            keep_failed,
-            call,
-            size,
-        )
+        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
+        worker = BatchWorker(self._async, pattern, *options, call, size)
         with closing(threads):
             return drive(worker.run(concurrency))
 

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext, suppress
 from dataclasses import replace
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
@@ -30,6 +30,9 @@ from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, get, post
 from ._workspace import Workspace
+
+if TYPE_CHECKING:
+    from ._jobagent import JobAgent
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
@@ -110,6 +113,7 @@ class Hold:
         self.journal = Journal(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
+        self.agent: JobAgent | None = None  # While a worker's job runs.
         self._loss: LeaseLost | None = None
         self._expiry: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
@@ -364,7 +368,9 @@ class Claim:
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
         self.slot: Slot | None = None  # Of the worker that claims.
         self.left_leases = False  # A lease that is no longer among `holds` may still be in the slot's loop.
-        self._slot_loop = ""
+        self.was_agent = False  # A job has acted in the slot's loop, so no other job may get that.
+        self.needs_loop = False  # Closing the slot's loop could end an attempt, such as a detached one.
+        self._slot_loop = self.nonce = ""
         self._closing = asyncio.Lock()  # A worker that is interrupted closes the claims of its other threads.
 
     @asynccontextmanager
@@ -447,7 +453,7 @@ class Claim:
 
     async def _loop_of_slot(self) -> str | None:
         if self.slot and not self._slot_loop:
-            self._slot_loop = await self.slot.take_loop()
+            self._slot_loop, self.nonce = await self.slot.take_loop()
         return self._slot_loop or None
 
     async def _send(self, request: Request) -> None:
@@ -544,10 +550,13 @@ class Claim:
                 await in_thread(hold.remove_workspace)
         if not self.slot:  # A worker's last words go with its next report.
             await self.session.reporter.flush(PARTING_TIME, [hold.journal for hold in self.holds])
-        elif self._slot_loop:
-            in_doubt = self.left_leases or self._unanswered or self._loop
-            self.slot.put_back(self._slot_loop, empty=not in_doubt and all(hold.settled for hold in self.holds))
+        elif loop := self._slot_loop:
             self._slot_loop = ""
+            in_doubt = self.left_leases or self._unanswered or self._loop or self.was_agent
+            if self.was_agent and not self.needs_loop:
+                await self.slot.presence.end_loop(loop)
+            else:
+                self.slot.put_back(loop, self.nonce, empty=not in_doubt and all(hold.settled for hold in self.holds))
 
     async def _settle(self, cause: BaseException | None) -> None:
         if self._asking:

@@ -9,8 +9,10 @@ from ._client import Client
 from ._config import setting
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node, needs_new_node
+from ._jobagent import JobAgent, separate_job
+from ._lease import Grant
 from ._records import Object, Record, Result, millis
-from ._session import Request, get, post
+from ._session import Request, Session, get, post
 from ._watch import POLL_TIME
 
 MAX_AGENTS = 1000  # Of one answer.
@@ -94,12 +96,20 @@ class _Attempt(Protocol):
     def generation(self) -> int: ...
 
 
-def _job(lease: _Attempt | None) -> Object:
-    """The query for the inbox of a lease's attempt, or of the one that `raftboard work` started this process for."""
+def _job(session: Session, lease: _Attempt | None) -> Object:
+    """The query for the inbox of a lease's attempt, or of the job that the caller runs in."""
     if lease is not None:
         return {"item": lease.key, "generation": lease.generation}
+    if hold := separate_job(session):
+        return {"item": hold.name, "generation": hold.grant["generation"]}
     key = setting(None, "KEY") or setting(None, "BATCH_ITEM")
     return {"item": key, "generation": setting(None, "GENERATION") or None} if key else {}
+
+
+def _listener(session: Session, lease: _Attempt | None) -> JobAgent | None:
+    """The job that has its own position in the news."""
+    hold = lease._hold if isinstance(lease, Grant) else separate_job(session)
+    return hold.agent if hold and hold.agent and hold.agent.by_default else None
 
 
 def _check_wait(wait: float) -> None:
@@ -120,10 +130,10 @@ class InboxCalls(Client):
     ) -> Sent:
         """Send a message to names, to the keys of items, or to "all". "human" reaches a person. It is not private.
 
-        With `lease`, and under `raftboard work`, replies also reach the later attempts at that item.
+        With `lease`, in a concurrent job and under `raftboard work`, replies also reach the item's later attempts.
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
-        request = replace(request, query={"item": _job(lease).get("item")})
+        request = replace(request, query={"item": _job(self._session, lease).get("item")})
         with needs_new_node():
             sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
         if sent.absent:
@@ -173,10 +183,10 @@ class InboxCalls(Client):
         `peek` marks nothing. Nor does `after`, which begins behind that message whether it was read or
         not, or `of`, which reads the inbox of another name.
 
-        With `lease`, and under `raftboard work`, the inbox has all messages to that item, and those to your
-        name or to all since the attempt began. `mark_read` and `news` take the same argument.
+        With `lease`, in a concurrent job and under `raftboard work`, the inbox has all messages to that item, and
+        those to your name or to all since the attempt began. `mark_read` and `news` take the same argument.
         """
-        whose = _job(lease) if of is None else {"name": of}
+        whose = _job(self._session, lease) if of is None else {"name": of}
         async for message in self._messages("inbox", {"after": after} | whose, wait):
             yield message
             if not peek and after is None and of is None:
@@ -184,7 +194,9 @@ class InboxCalls(Client):
 
     async def mark_read(self, through: int = 0, *, news: int = 0, lease: _Attempt | None = None) -> Result:
         """Mark your messages as read up to the number `through`, or your news up to the revision `news`."""
-        request = replace(post("inbox/read", through=through, through_rev=news), query=_job(lease))
+        if news and (job := _listener(self._session, lease)):
+            job.news_rev = max(job.news_rev, news)
+        request = replace(post("inbox/read", through=through, through_rev=news), query=_job(self._session, lease))
         with needs_new_node():
             return Result.parse(await self._accepted(request))
 
@@ -194,9 +206,14 @@ class InboxCalls(Client):
         With `peek`, the news stays fresh until you call `mark_read(news=news.rev)`.
         """
         _check_wait(wait)
-        news = News.parse(await self._poll("news", _job(lease), wait, lambda answer: answer["fresh"]))
+        query, job = _job(self._session, lease), _listener(self._session, lease)
+        if job:
+            if not job.news_rev:  # Another job may have moved the name's position since this one began.
+                job.news_rev = min(job.began_rev, (await self._poll("news", query, 0, bool))["after_rev"])
+            query["after_rev"] = job.news_rev
+        news = News.parse(await self._poll("news", query, wait, lambda answer: answer["fresh"]))
         if news and not peek:
-            await self.mark_read(news=news.rev)
+            await self.mark_read(news=news.rev, lease=lease)
         return news
 
     async def who(self) -> list[Agent]:

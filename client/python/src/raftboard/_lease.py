@@ -3,16 +3,16 @@
 import asyncio
 import logging
 import warnings
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, overload
 
 from ._block import AsyncBlock, lock_block
 from ._causes import seconds_of
 from ._config import File
 from ._disk import Attach
-from ._engine import Runner, engine
+from ._engine import Runner, T, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
 from ._holding import Hold, failure_reason, retry_delay
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
@@ -21,6 +21,7 @@ from ._paths import Paths
 from ._postponing import release_later
 from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, encode, gaps_in, given, millis
 from ._session import Request, post
+from ._steps import run_step
 from ._transfer import Progress
 
 
@@ -235,6 +236,21 @@ async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator
 
 class AsyncLease(ItemGrant, AsyncGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
+
+    @overload
+    async def step(self, name: str, function: Callable[[], object], *, returns: type[T]) -> T: ...
+    @overload
+    async def step(self, name: str, function: Callable[[], object], *, returns: object = ...) -> Any: ...
+    async def step(self, name: str, function: Callable[[], object], *, returns: object = Any) -> Any:
+        """Return what an attempt at this item has stored under `name`, or else call `function` and store its result.
+
+        Every attempt gets the value as it comes back from JSON, so a dataclass becomes a dict unless `returns`
+        names its type, as in `returns=Plan` or `returns=list[Plan]`. AsyncLease awaits an awaitable result.
+
+        An exception stores nothing. Storing waits through an outage, and for room on a full board. If a result
+        is too large or is not JSON, and you do not catch that error, the item is parked.
+        """
+        return await run_step(self._held, self._run, name, function, returns)
 
     async def download(self, directory: File | None = None, *, progress: Progress | None = None) -> Path:
         """Fetch the files of `input_dir`, or put them into a directory that stays. Return the directory."""

@@ -76,6 +76,10 @@ def _origins_on(board: str, incarnation: str) -> Iterator[_Origin]:
     return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
 
 
+def holds_behind() -> Iterator["Hold"]:
+    return (origin.hold for origin in _origins.get() if origin.hold)
+
+
 def current_hold(board: str, incarnation: str) -> "Hold | None":
     """Return the lease of the job or the `with` block that the caller runs in. A batch has no single one."""
     return next((origin.hold if origin.alone else None for origin in _origins_on(board, incarnation)), None)

@@ -32,7 +32,7 @@ class Presence:
             "backs_off_alone": back_off_alone,
         }
         self.backing_off = False
-        self.spares: dict[int, str] = {}  # By slot. They hold nothing, and no claim uses them.
+        self.spares: dict[int, tuple[str, str]] = {}  # Ids and nonces, by slot. They are empty and unused.
         self.retired: deque[str] = deque(maxlen=MAX_RETIRED)  # They may still hold a lease, such as a detached one.
         self._standing = ""
         self._keeper: asyncio.Task[None] | None = None
@@ -68,6 +68,12 @@ class Presence:
                 with suppress(Error):  # The claims and renewals report it.
                     self._standing = await self.open_loop(self._process["worker_id"])
 
+    async def end_loop(self, loop: str) -> None:
+        """The board forgets a worker's failures with its last loop, so another must stand for it first."""
+        with suppress(Error):  # The loop then ends by itself.
+            self._standing = self._standing or await self.open_loop(self._process["worker_id"])
+            await self._session.send(Request("DELETE", f"loops/{loop}"))
+
     def hear(self, answer: Object) -> None:
         if answer.get("field") in ("backing_off", "riding_out") and not self.backing_off:
             self.backing_off = True
@@ -79,7 +85,7 @@ class Presence:
             self._keeper.cancel()
         with suppress(TimeoutError):
             async with asyncio.timeout(PARTING_TIME):
-                loops = filter(None, [self._standing, *self.spares.values(), *self.retired])
+                loops = filter(None, [self._standing, *(loop for loop, _ in self.spares.values()), *self.retired])
                 await asyncio.gather(*map(self._close_if_empty, loops))
 
     async def _close_if_empty(self, loop: str) -> None:
@@ -96,12 +102,12 @@ class Slot:
     presence: Presence
     number: int
 
-    async def take_loop(self) -> str:
-        spare = self.presence.spares.pop(self.number, "")
-        return spare or await self.presence.open_loop(secrets.token_hex(12), self.number)
+    async def take_loop(self) -> tuple[str, str]:
+        spare, nonce = self.presence.spares.pop(self.number, ("", secrets.token_hex(12)))
+        return spare or await self.presence.open_loop(nonce, self.number), nonce
 
-    def put_back(self, loop: str, *, empty: bool) -> None:
+    def put_back(self, loop: str, nonce: str, *, empty: bool) -> None:
         if empty and self.number not in self.presence.spares:
-            self.presence.spares[self.number] = loop
+            self.presence.spares[self.number] = loop, nonce
         else:
             self.presence.retired.append(loop)

@@ -17,7 +17,7 @@ from ._holding import AdoptedClaim, BorrowedClaim, Claim, writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
-from ._records import Object, Result, encode, millis
+from ._records import Object, Result, Step, encode, millis
 from ._room import check_backlog
 from ._rules import Counts
 from ._session import Request, get
@@ -224,6 +224,9 @@ class QueueCalls(Client):
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
         its result. While the store is down or full, such items are delayed without using attempts.
 
+        Jobs that run side by side are separate agents, each bound to its item, unless the client has an `agent`
+        or a `parent_agent`. Each has its own inbox, its own views of shared files, and locks that end with it.
+
         A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
         An async job is cancelled. A blocking job finds its lease lost, and if it does not return within
         a second, the worker leaves its thread behind. Only with a concurrency of 1 and no time limit
@@ -257,26 +260,20 @@ class QueueCalls(Client):
             with lease._held.journal.capturing(capture_output):
                 return await run_until_halted(result, lease._held)
 
-        worker = Worker(
-            self,
-            pattern,
-            ttl,
-            until_empty,
-            max_attempts,
-            retry_after,
-            stop,
-            time_limit,
-            back_off_alone,
-            ride_out,
-            keep_failed,
-            checked,
-        )
+        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
+        worker = Worker(self, pattern, *options, checked)
         return await worker.run(concurrency)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:
         """Iterate over the items in one state: held, free, parked, cancelled or done."""
         async for row in self._rows(get("claims", pattern=pattern, state=state), "claims"):
             yield row
+
+    async def steps(self, key: str, *, prefix: str | None = None, values: bool = True) -> AsyncIterator[Step]:
+        """Iterate over the stored steps of an item, sorted by name. A done item has none."""
+        with needs_new_node("0.5.0", "feature level 5"):
+            async for row in self._rows(get(f"steps/{key}", prefix=prefix, values=values), "steps"):
+                yield Step.parse(row)
 
     async def counts(self, pattern: str) -> dict[str, int]:
         """Count the items that are ready, delayed, blocked, held, parked and done, and the cancelled ones if any."""

@@ -6,11 +6,13 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, Self
 
+from ._values import to_json
+
 Object = dict[str, Any]
 
 
 def encode(value: Any) -> bytes:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=to_json).encode()
 
 
 def decode(document: bytes) -> Any:
@@ -91,6 +93,16 @@ class Result(Record):
     def conflict_id(self) -> str:
         """After an escalation, the id that `settle_conflict` takes."""
         return str(self.json.get("field", "")) if self.outcome == "escalated" else ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Step(Record):
+    """What `lease.step` has stored. `generation` is that of the attempt which ran it."""
+
+    name: str
+    value: Any = None
+    generation: int
+    time: str
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -60,6 +60,7 @@ class Request:
     wait: float = 0  # How long the node may hold the request.
     key: str | None = None  # None takes a lane's key, and "" sends none.
     as_agent: bool = False
+    job_agent: str = ""  # The name of a job that acts in place of the session's agent.
     renews: float = 0  # The duration of the lease that the request renews.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
     plainer: Callable[[], bytes] | None = None  # Gives the body for a node that does not know or take all of this one.
@@ -98,6 +99,7 @@ class Session:
         self.token = config.token
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
+        self.slots: dict[object, int] = {}  # Of each worker that runs.
         self.phases_read: dict[str, int] = {}
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
@@ -277,7 +279,7 @@ class Call:
         self.headers = {
             "Content-Type": "application/json" if request.piece is None else "application/octet-stream",
             "Idempotency-Key": check_header("idempotency_key", key),
-            "Raftboard-Agent": session.agent if request.as_agent else "",
+            "Raftboard-Agent": session.agent if request.as_agent else request.job_agent,
             "Raftboard-Attachments": "true",
             "Raftboard-Incarnation": session.incarnation if self.on_board else "",
             "Raftboard-Item": check_header("RAFTBOARD_KEY", item),

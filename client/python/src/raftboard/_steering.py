@@ -70,16 +70,18 @@ class SteeringCalls(Client):
         status: str | Sequence[str] | None = "parked",
         note: str = "",
         dependents: bool = False,
+        forget_steps: bool = False,
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Steered:
         """Put parked items back into the queue, or those whose `status` is cancelled, done or delayed.
 
         The next claimant finds the note and the earlier result in `lease.retried`. `dependents` also redoes the done
-        and held items that used a result of these which is or was sent back. See `cancel` for the rest.
+        and held items that used a result of these which is or was sent back. With `forget_steps`, the items
+        start afresh instead of resuming after their stored steps. See `cancel` for the rest.
         """
         status = "parked" if status is None else status  # Without a status, the route only ends delays.
-        body = given(note=note or None, dependents=dependents or None)
+        body = given(note=note or None, dependents=dependents or None, forget_steps=forget_steps or None)
         return await self._steer("retry", items, status, dry_run, idempotency_key, body)
 
     async def edit(
@@ -136,7 +138,8 @@ class SteeringCalls(Client):
         statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
         needs_level_4 = "attachments" in body or (verb == "retry" and "dependents" in body)
-        with needs_new_node("0.4.0", "feature level 4") if needs_level_4 else needs_new_node():
+        level = 5 if "forget_steps" in body else 4 if needs_level_4 else 3
+        with needs_new_node(f"0.{level}.0", f"feature level {level}"):
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

@@ -1,16 +1,19 @@
 """Reads and stores the steps of an item. The coroutines run on the engine, so pass them to a Runner."""
 
 import asyncio
+import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from ._causes import RetryAfter, StopWork
-from ._engine import backoff, log
+from ._engine import BlockingRunner, Runner, backoff, log
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._holding import Hold
-from ._records import Object, encode
+from ._records import Object, decode, encode
 from ._session import Request, get
+from ._values import from_json
 
 NAMES_PER_READ = 8  # A proxy may refuse a URL of more than 8 KB.
 
@@ -78,3 +81,27 @@ async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Reque
                 log.warning("a step of %s waits for the board: %s", hold.name, error)
         await asyncio.sleep(backoff(failures))
         failures += 1
+
+
+async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], Any], returns: Any) -> Any:
+    """This alone runs in the caller's thread, as the user's function must."""
+    if not callable(function):
+        raise TypeError(f"a step takes a function, not its result: write step({name!r}, lambda: ...)")
+    if rows := await run(read(hold, [name])):
+        try:
+            return from_json(returns, rows[0]["value"])
+        except (TypeError, ValueError) as error:
+            advice = "give the step a new name, or call board.retry with forget_steps=True"
+            raise TypeError(f"the stored step {name!r} has another type, so {advice}: {error}") from error
+    if inspect.isawaitable(value := function()):
+        if isinstance(run, BlockingRunner):
+            raise StopWork("Lease.step needs a plain function: use AsyncBoard for an async one")
+        value = await value
+    try:
+        data = encode(value)
+    except (TypeError, ValueError, RecursionError) as error:
+        hold.unfit_values.append(unfit := TypeError(f"the step {name!r} must return a JSON value: {error}"))
+        raise unfit from error
+    value = from_json(returns, decode(data))  # A value of the wrong type is not stored, or every attempt would get it.
+    await run(store(hold, {name: data}))
+    return value

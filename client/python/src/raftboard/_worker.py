@@ -28,6 +28,7 @@ from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownO
 from ._feeders import TriggerWait
 from ._filecache import FileCache
 from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, warn_of_inputs, with_reason, writes_under
+from ._jobagent import as_agent
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
@@ -177,10 +178,12 @@ class BaseWorker(ABC, Generic[C]):
         _kept.sweep()
         with before_sigterm(self._session.engine, self._terminate):
             try:
+                self._session.slots[self._presence] = concurrency
                 await self.client._run.parallel(concurrency, self._slot, self._interrupt)
             except BaseException as error:
                 self._abandon(error)
                 self._interrupted, self._error = True, error
+            self._session.slots.pop(self._presence, None)
             if self._session.engine is engine():  # A forked child leaves its parent's loops alone.
                 leaving = self._session.clean_up(self._leave())
                 if not isinstance(self._error, GeneratorExit):
@@ -304,13 +307,14 @@ class BaseWorker(ABC, Generic[C]):
                     if hold.ended == "done" and hold.workspace.moved_files:
                         self._outage = Outage()
                 claim.left_leases |= not hold.settled
+                claim.needs_loop |= not (hold.settled or hold.ended_elsewhere or hold.halt() == "cancelled")
                 self._presence.backing_off &= hold.ended != "done"
             with self._counting:
                 self._counts.update(map(_ending, holds))
 
     def _chains(self, claim: Claim) -> bool:
         """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
-        return not (self._stopping or (self._offers_limit and not claim.body["max_attempts"]))
+        return not (self._stopping or claim.was_agent or (self._offers_limit and not claim.body["max_attempts"]))
 
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
@@ -499,7 +503,8 @@ class Worker(BaseWorker[ChainedClaim]):
             with writes_under([lease._held]), logging_cause(lease._held), excusing_full_disk([lease._held]):
                 if lease._may_have_files:
                     await lease.download()
-                result = await self.function(lease)
+                with as_agent(claim, [lease._held]):
+                    result = await self.function(lease)
             if lease._held.halt():  # What a stopped job returns is no result.
                 lease.check()
         except StopWork:

@@ -1,0 +1,100 @@
+"""Turns dataclasses and Pydantic models into JSON values, and back. It never imports Pydantic."""
+
+import inspect
+import json
+from collections.abc import Collection, Mapping, Set
+from contextlib import suppress
+from dataclasses import fields, is_dataclass
+from datetime import date, time, timedelta
+from decimal import Decimal
+from enum import Enum
+from pathlib import PurePath
+from types import UnionType
+from typing import Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
+from uuid import UUID
+
+
+def to_json(value: Any) -> Any:
+    """Convert what the json module does not know."""
+    if hasattr(type(value), "model_dump"):
+        return value.model_dump(mode="json", round_trip=True)
+    if is_dataclass(type(value)):
+        return {field.name: _field_to_json(getattr(value, field.name)) for field in fields(value)}
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    if isinstance(value, UUID | PurePath):
+        return str(value)
+    # A longer one is an integer that `decode` has read, and writing it back must not turn it into a text.
+    if isinstance(value, Decimal) and value.adjusted() < 640:
+        return str(value)
+    advice = "use lists, dicts, dataclasses or Pydantic models, and attach binary data as a file"
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable: {advice}")
+
+
+def _field_to_json(value: Any) -> Any:
+    """A field has a declared type, so its sets and keys can be restored."""
+    if isinstance(value, Mapping):
+        return {_field_to_json(key): _field_to_json(member) for key, member in value.items()}
+    if isinstance(value, Set):  # In a fixed order, so that a repeated post is identical.
+        return sorted(map(_field_to_json, value), key=repr)
+    if isinstance(value, list | tuple):
+        return [*map(_field_to_json, value)]
+    return value if isinstance(value, str | int | float | None) else to_json(value)
+
+
+def from_json(hint: Any, value: Any) -> Any:
+    """Build a value of the type `hint`. A hint that names no class leaves the value as it is."""
+    kind, members = get_origin(hint) or hint, get_args(hint)
+    if kind in (Union, UnionType):
+        if type(value) in members:
+            return value
+        for member in members:
+            with suppress(TypeError, ValueError, ArithmeticError):
+                return from_json(member, value)
+    elif kind is Literal:
+        if value in members:
+            return value
+    elif kind is Any or not isinstance(kind, type) or is_typeddict(kind):
+        return value
+    elif (built := _instance(kind, members, value)) is not NotImplemented:
+        return built
+    raise TypeError(f"{value!r:.80} does not fit the type {hint}")
+
+
+def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
+    if validate := getattr(kind, "model_validate_json", None):
+        options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}  # Since 2.11.
+        return validate(json.dumps(value), **options)
+    if hasattr(kind, "__dataclass_fields__") and isinstance(value, dict):
+        hints = get_type_hints(kind)
+        found = {name: from_json(hints.get(name, Any), member) for name, member in value.items()}
+        late = {field.name: found.pop(field.name) for field in fields(kind) if not field.init and field.name in found}
+        made = kind(**found)
+        for name, member in late.items():
+            object.__setattr__(made, name, member)
+        return made
+    if issubclass(kind, Enum) or (issubclass(kind, UUID | PurePath | Decimal) and isinstance(value, str)):
+        return kind(value)
+    if issubclass(kind, date | time):
+        return kind.fromisoformat(value)
+    if kind is timedelta:
+        return timedelta(seconds=value)
+    if issubclass(kind, Mapping) and isinstance(value, dict):
+        keys, values = (*members, Any, Any)[:2]
+        return {_key_from_json(keys, key): from_json(values, member) for key, member in value.items()}
+    if issubclass(kind, Collection) and not issubclass(kind, str | Mapping) and isinstance(value, list):
+        if not (kind is tuple and members and ... not in members):
+            members = (members[:1] or (Any,)) * len(value)
+        items = [from_json(*pair) for pair in zip(members, value, strict=True)]
+        return items if inspect.isabstract(kind) else getattr(kind, "_make", kind)(items)
+    return value if isinstance(value, int | float if kind is float else kind) else NotImplemented
+
+
+def _key_from_json(hint: Any, key: str) -> Any:
+    with suppress(TypeError, ValueError):
+        return from_json(hint, key)
+    return from_json(hint, json.loads(key))  # JSON has turned a number into a text.
