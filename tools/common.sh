@@ -62,15 +62,15 @@ conda_tools() {
   PATH=$prefix/bin:$PATH
 }
 
-# npm_tools NAME installs the locked packages of tools/NAME once, sets $node_modules and puts their programs on PATH.
+# npm_tools NAME [DIR] installs the locked packages of DIR or tools/NAME once, sets $node_modules and puts their programs on PATH.
 npm_tools() {
-  local packages
-  packages=$cache/$1-$(cksum <"tools/$1/package-lock.json" | cut -d' ' -f1)
+  local packages source=${2:-tools/$1}
+  packages=$cache/$1-$(cksum <"$source/package-lock.json" | cut -d' ' -f1)
   mkdir -p "$packages"
   (
     flock 9
     [ ! -e "$packages/.complete" ] || exit 0
-    cp "tools/$1"/package*.json "$packages"
+    cp "$source"/package*.json "$packages"
     cd "$packages"
     npm ci --ignore-scripts --no-audit --no-fund --loglevel error
     touch .complete

@@ -64,12 +64,12 @@ notices() {
   licences "the dashboard's libraries" internal/gateway/ui
 }
 
-# stage DIR fills a folder with the binary, the Python client, the manual and the files that the manual links to.
+# stage DIR fills a folder with the binary, the clients for Python and TypeScript, the manual and the files that the manual links to.
 stage() {
   mkdir "$1"
   go build -trimpath -buildvcs=false -ldflags "-s -w -X main.linked=$version" -o "$1/" ./cmd/raftboard
   notices >"$1/THIRD-PARTY-NOTICES.txt"
-  git ls-files -z '*.md' docs client/example*_test.go client/python/{pyproject.toml,backend,src} \
+  git ls-files -z '*.md' docs client/example*_test.go client/python/{pyproject.toml,backend,src} client/typescript/{package.json,package-lock.json,tsconfig.json,src} \
     deploy/{systemd,helm,nginx,compose*.yaml} ':!*/testdata/*' | xargs -0 cp --no-preserve=mode --parents -t "$1"
   find "$1" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 }
@@ -88,7 +88,7 @@ deb() {
   mv "$docs/raftboard" "$tree/usr/bin"
   install -D -m 0644 -t "$tree/lib/systemd/system" deploy/systemd/raftboard.service
   install -D -m 0644 -t "$tree/usr/share/raftboard" deploy/systemd/raftboard.env
-  mv "$docs/client/python" "$tree/usr/share/raftboard" # a slim system leaves out /usr/share/doc
+  mv "$docs"/client/{python,typescript} "$tree/usr/share/raftboard" # a slim system leaves out /usr/share/doc
   install -D -m 0644 deploy/debian/lintian-overrides "$tree/usr/share/lintian/overrides/raftboard"
   install -m 0644 -t "$docs" deploy/debian/copyright
   changelog "$debian_version" | gzip -9n >"$docs/changelog.gz"

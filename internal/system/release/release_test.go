@@ -44,6 +44,7 @@ func TestReleasesThatReportACommitAreNamedByNumber(t *testing.T) {
 
 func TestThePythonPackageTheChartAndTheManualHaveTheSameNumber(t *testing.T) {
 	for path, want := range map[string]string{
+		"client/typescript/package.json":   `"version": "` + Next + `"`,
 		"client/python/pyproject.toml":     "\nversion = \"" + Next + "\"\n",
 		"deploy/helm/raftboard/Chart.yaml": "\nversion: " + Next + "\n",
 		"docs/upgrade.md":                  "| " + Next + " ",

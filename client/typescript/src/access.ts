@@ -1,0 +1,180 @@
+// Where to connect, whom to trust and what to show: options, then variables, then a profile or a login string.
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { basename, dirname, join, resolve } from "node:path";
+import type { Answer, ConnectOptions } from "./types.js";
+
+export const setting = (name: string) => process.env[`RAFTBOARD_${name}`] || undefined;
+export const certificates = (pem: string): string[] => pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+export const fingerprint = (pem: string) => sha256(Buffer.from(pem.replace(/-----.*?-----/g, ""), "base64")).toString("hex");
+const sha256 = (data: Buffer) => createHash("sha256").update(data).digest();
+const read = (file: string) => readFileSync(file, "utf8").trim();
+const pinsIn = (file: string) => certificates(read(file)).map(fingerprint);
+const isLoopback = (url: URL) => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
+
+interface Login {
+  origin: string;
+  urls: string[];
+  endpoints: string[];
+  /** The fingerprints of the authorities that may vouch for a server which gets the token. */
+  pins: string[];
+  token: string;
+  tokenFile?: string;
+  cacert?: string;
+}
+
+export class Access {
+  readonly urls: URL[];
+  readonly origin: string | undefined;
+  /** The authority of a login string, which must be fetched from a node. */
+  readonly pin: string | undefined;
+  tls: { ca?: string; cert?: string; key?: string; servername?: string };
+  token: string | undefined;
+  readonly #files: { token?: string; ca?: string; cert?: string; key?: string };
+  readonly #clusters: string;
+
+  constructor(options: ConnectOptions) {
+    const url = options.url ?? setting("URL");
+    const urls = url === undefined ? undefined : parseUrls(url);
+    const [ca, cert] = [options.cacert ?? setting("CACERT"), options.cert ?? setting("CERT")];
+    const inherits = options.token === undefined && options.tokenFile === undefined;
+    const given = inherits ? { token: setting("TOKEN"), tokenFile: setting("TOKEN_FILE") } : options;
+    const hasCredential = Boolean(given.token || given.tokenFile || cert);
+    this.tls = { servername: options.serverName ?? setting("SERVER_NAME") };
+
+    let login = namedLogin(options);
+    if (!login && (options.profile ?? setting("PROFILE")) === undefined && !(hasCredential && (this.tls.servername || (urls && ca)))) {
+      login = currentProfileFor(urls, ca);
+    }
+    if (login && !trusts(login, ca) && !(options.cacert && hasCredential)) {
+      throw new Error(`${ca} has another authority than ${login.origin}: leave out cacert and RAFTBOARD_CACERT, or the login`);
+    }
+    if (!urls && (login ? !login.urls.length : setting("ENDPOINTS"))) {
+      throw new Error(`${login?.origin ?? "RAFTBOARD_ENDPOINTS"} names only gRPC ports: set RAFTBOARD_URL to the nodes' HTTP URLs`);
+    }
+    const needsTls = login || ca || cert;
+    const credential = hasCredential ? given : login;
+    this.urls = urls ?? parseUrls(login?.urls ?? `${needsTls ? "https" : "http"}://127.0.0.1:8972`);
+    this.origin = hasCredential ? undefined : login?.origin;
+    this.pin = login?.pins[0];
+    this.token = credential?.token?.trim();
+    this.#files = { token: credential?.tokenFile, ca: ca || login?.cacert, cert, key: options.keyFile ?? setting("KEY_FILE") ?? cert };
+    this.#clusters = this.#clustersOfFiles();
+    this.#load();
+    const plain = this.urls.find((one) => one.protocol === "http:" && (needsTls || (this.token && !isLoopback(one))));
+    if (plain) throw new Error(`${plain.origin} does not use TLS: write https, or leave out the login, token and certificates`);
+  }
+
+  /** Takes up files that were replaced. */
+  reload(): void {
+    try {
+      this.#load();
+    } catch {
+      // The caller reports the refusal of the old files.
+    }
+  }
+
+  #load(): void {
+    const files = this.#files;
+    const [token = this.token, ca = this.tls.ca, cert, key] = [files.token, files.ca, files.cert, files.key].map((f) =>
+      f ? read(f) : undefined,
+    );
+    if (files.ca && !certificates(ca ?? "").length) throw new Error(`${files.ca} holds no certificate: give the cluster's ca.crt`);
+    if (/rblogin_|rbjoin_|[^!-~]/.test(token ?? "")) throw new Error("the token is malformed: a login string belongs in RAFTBOARD_LOGIN");
+    if (this.#clustersOfFiles() !== this.#clusters) throw new Error("the profile now belongs to another cluster: connect again");
+    this.token = token;
+    this.tls = { ...this.tls, ca, cert, key };
+  }
+
+  /** A later login may give a profile's name to another cluster, and neither may get the other's token. */
+  #clustersOfFiles(): string {
+    const folders = [this.#files.token, this.#files.ca].flatMap((file) => (file ? dirname(file) : []));
+    return folders.map((folder) => savedIn(folder)?.cluster_id).join();
+  }
+}
+
+function parseUrls(urls: string | readonly string[]): URL[] {
+  return `${urls}`.split(",").map((text, i) => {
+    if (/^https?:\/\/[^@?#]+$/.test(text.trim()) && URL.canParse(text)) return new URL(text);
+    // The text may be a secret in the wrong place, so the error leaves it out.
+    throw new Error(`URL number ${i + 1} is malformed: write url or RAFTBOARD_URL like https://n1:8972,https://n2:8972`);
+  });
+}
+
+const trusts = (login: Login, cacert?: string) => !cacert || pinsIn(cacert).every((pin) => login.pins.includes(pin));
+const configDir = () => resolve(setting("CONFIG_DIR") ?? join(process.env.XDG_CONFIG_HOME || join(homedir(), ".config"), "raftboard"));
+
+function namedLogin(options: ConnectOptions): Login | undefined {
+  const name = options.login ? undefined : (options.profile ?? setting("PROFILE"));
+  if (name !== undefined) return readProfile(name);
+  const text = options.login ?? setting("LOGIN");
+  if (!text) return undefined;
+  const login = parseLogin(text);
+  try {
+    const saved = currentProfile(); // If it was made from this string, it knows the real URLs.
+    return saved?.token === login.token && saved.urls.length ? saved : login;
+  } catch {
+    return login; // The string works without a profile.
+  }
+}
+
+function currentProfile(): Login | undefined {
+  const file = join(configDir(), "current");
+  return existsSync(file) ? readProfile(read(file)) : undefined;
+}
+
+/** Nobody has named this profile, so it gives way to settings that are meant for another cluster. */
+function currentProfileFor(urls?: URL[], cacert?: string): Login | undefined {
+  const saved = urls?.some((url) => url.protocol === "http:") ? undefined : currentProfile();
+  if (!saved || !trusts(saved, cacert)) return undefined;
+  const endpoints = setting("ENDPOINTS")?.split(/[\s,]+/);
+  const elsewhere = urls?.every((url) => isLoopback(url) && !saved.urls.includes(url.origin));
+  return (elsewhere ?? endpoints?.every((one) => !saved.endpoints.includes(one))) ? undefined : saved;
+}
+
+function savedIn(folder: string): Answer | undefined {
+  const file = join(folder, "profile.json");
+  if (!existsSync(file)) return undefined;
+  const saved = JSON.parse(read(file));
+  const pins = (setting("PROFILE_PIN") ?? "").split(",").map((pin) => pin.split("@")); // `raftboard work` sets this for its commands.
+  if (pins.some(([name, cluster]) => name === basename(folder) && cluster && cluster !== saved.cluster_id)) {
+    throw new Error(`${folder} no longer belongs to the worker's cluster: log in to it again`);
+  }
+  return saved;
+}
+
+function readProfile(name: string): Login | undefined {
+  if (!name || name === "none") return undefined;
+  if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name)) throw new Error("that is no profile's name: `raftboard profile list` shows them");
+  const folder = join(configDir(), "profiles", name);
+  const [origin, cacert, tokenFile] = [`the profile ${name}`, join(folder, "ca.crt"), join(folder, "token")];
+  try {
+    const saved = savedIn(folder);
+    if (saved?.version !== 1) throw new Error(`${folder} has no profile.json of version 1`);
+    return {
+      origin,
+      urls: saved.urls ?? [],
+      endpoints: saved.endpoints ?? [],
+      pins: pinsIn(cacert),
+      token: read(tokenFile),
+      cacert,
+      tokenFile,
+    };
+  } catch (error) {
+    throw new Error(`${origin} cannot be used (${(error as Error).message}): run \`raftboard login STRING --profile ${name}\``);
+  }
+}
+
+function parseLogin(text: string): Login {
+  const raw = Buffer.from(/rblogin_([\w-]+)/.exec(text.replace(/[\s\p{Cf}]/gu, ""))?.[1] ?? "", "base64url");
+  const body = raw.subarray(0, -4);
+  const checksum = sha256(Buffer.concat([Buffer.from("rblogin_"), body])).subarray(0, 4);
+  if (!checksum.equals(raw.subarray(-4))) throw new Error("the login string is cut short or altered: get one with `raftboard invite NAME`");
+  if (body[0] !== 1) throw new Error("a newer raftboard made this login string: install the cluster's version of this package");
+  const [token = "", addresses = ""] = body.toString("utf8", 33).split(" ");
+  const endpoints = addresses.split(",");
+  // A string names only gRPC ports. The pin protects the token if something else has the usual HTTP port.
+  const urls = endpoints.filter((one) => one.endsWith(":8970")).map((one) => `https://${one.replace(/8970$/, "8972")}`);
+  return { origin: "the login string", urls, endpoints, pins: [body.toString("hex", 1, 33)], token };
+}

@@ -1,0 +1,74 @@
+// Orders a list of items and splits it into requests.
+import { createHash } from "node:crypto";
+import { encode } from "./json.js";
+import type { Answer, Item } from "./types.js";
+
+const BATCH_ITEMS = 256;
+const BATCH_NEEDS = 4096;
+const BATCH_BYTES = 256 << 10;
+
+const prerequisites = (item: Item) => [...new Set(item.needs), ...new Set(item.after)];
+
+/** Matches keys as the board does. */
+export function matcher(pattern: string): RegExp {
+  return new RegExp(`^${pattern.replace(/\*\*|\W/g, (part) => ({ "**": ".+", "*": "[^/]*" })[part] ?? `\\${part}`)}$`);
+}
+
+export function itemJson({ delayMs, assignee, needs, after, ...same }: Item): Answer {
+  return { ...same, delay_ms: delayMs, for: assignee, needs: needs && [...new Set(needs)], after: after && [...new Set(after)] };
+}
+
+/** Returns the bodies of the requests. The list's hash lets the board resume an interrupted run. */
+export function batches(list: Iterable<Item>): Answer[] {
+  const items = ordered(list);
+  const dependents = new Map<string, number>(); // keep_done must spare an item until these have arrived.
+  for (const key of items.flatMap(prerequisites)) dependents.set(key, (dependents.get(key) ?? 0) + 1);
+  const hash = createHash("sha256");
+  const parts: { rows: Answer[]; offset: number; bytes: number; needs: number }[] = [];
+  for (const [offset, item] of items.entries()) {
+    const row = { ...itemJson(item), expected_dependents: dependents.get(item.key) };
+    hash.update(`${item.key} ${encode(item.value, item.key)} ${item.attachments?.map((file) => file.sha256) ?? ""}\n`);
+    const [bytes, needs] = [Buffer.byteLength(encode(row, item.key)), prerequisites(item).length];
+    let part = parts.at(-1);
+    if (!part || part.rows.length === BATCH_ITEMS || part.bytes + bytes > BATCH_BYTES || part.needs + needs > BATCH_NEEDS) {
+      part = { rows: [], offset, bytes: 0, needs: 0 };
+      parts.push(part);
+    }
+    part.rows.push(row);
+    part.bytes += bytes;
+    part.needs += needs;
+  }
+  const id = hash.digest("hex").slice(0, 32);
+  return parts.map(({ rows, offset }) => ({ items: rows, skip_existing: true, backlog: { id, offset, total: items.length } }));
+}
+
+/** Keeps the order, but moves each prerequisite before the first item that waits for it. */
+function ordered(items: Iterable<Item>): Item[] {
+  const listed = new Map<string, Item>();
+  for (const item of items) {
+    if (listed.has(item.key)) throw new TypeError(`two items have the key ${item.key}: give each its own`);
+    listed.set(item.key, item);
+  }
+  const keys = [...listed.keys()];
+  // A pattern stands between the items that come after it and those that match it.
+  const earlier = (name: string): string[] => {
+    const item = listed.get(name);
+    if (item || !name.includes("*")) return item ? prerequisites(item) : [];
+    const pattern = matcher(name);
+    return keys.filter((key) => pattern.test(key) && !listed.get(key)?.after?.includes(name));
+  };
+  const [placed, entered] = [new Set<string>(), new Set<string>()];
+  const path = [{ name: "", rest: keys.values() }]; // A chain may be too long for recursion.
+  for (let top = path.at(-1); top; top = path.at(-1)) {
+    const { done, value: name } = top.rest.next();
+    if (done) {
+      placed.add(top.name);
+      path.pop();
+    } else if (!placed.has(name)) {
+      if (entered.has(name)) throw new TypeError(`${top.name} and ${name} are in a cycle: remove an entry of needs or after`);
+      entered.add(name);
+      path.push({ name, rest: earlier(name).values() });
+    }
+  }
+  return [...placed].flatMap((name) => listed.get(name) ?? []);
+}

@@ -1,0 +1,111 @@
+// One exchange with one node. It uses node:http, because fetch takes no authority of its own and hides whether a request was sent.
+import http from "node:http";
+import https from "node:https";
+import { type Access, certificates, fingerprint } from "./access.js";
+import { now } from "./time.js";
+
+export interface Exchange {
+  method: string;
+  target: string;
+  headers?: Record<string, string>;
+  body?: string | Uint8Array;
+  /** How long the node may be silent. */
+  patienceMs: number;
+  /** For so long it may be silent anyway, if it answers other requests. */
+  waitMs?: number;
+  signal?: AbortSignal;
+  /** Is set once the request may have reached the node. */
+  sent?: boolean;
+}
+
+export interface Reply {
+  status: number;
+  headers: http.IncomingHttpHeaders;
+  body: Buffer;
+}
+
+/** The server is not a node of this cluster, so it has done nothing. */
+export class WrongServer extends Error {}
+
+export class Silence extends Error {}
+
+const MAX_UNVERIFIED_BYTES = 1 << 20;
+
+export class Endpoint {
+  readonly #transport: typeof http | typeof https;
+  readonly #agent: http.Agent;
+  #probe: Promise<unknown> | undefined;
+
+  constructor(
+    readonly url: URL,
+    private readonly access: Access,
+  ) {
+    this.#transport = url.protocol === "https:" ? https : http;
+    // Idle connections keep no process alive, and end before a node would close them.
+    this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: 30_000 });
+  }
+
+  async send(exchange: Exchange): Promise<Reply> {
+    const { access } = this;
+    if (access.pin && !access.tls.ca) {
+      // Nothing vouches for this connection, so it carries no credential, and only the pinned certificate counts.
+      const asking = { method: "GET", target: "/ca.crt", patienceMs: exchange.patienceMs, signal: exchange.signal };
+      const { status, body } = await this.#run(asking, { agent: false, rejectUnauthorized: false }, MAX_UNVERIFIED_BYTES);
+      if (status >= 500 || status === 429) throw new Error(`GET /ca.crt got the answer ${status}`);
+      access.tls.ca ??= certificates(body.toString()).find((one) => fingerprint(one) === access.pin);
+      if (!access.tls.ca) throw new WrongServer("it lacks the authority of the login string");
+    }
+    return this.#run(exchange, { agent: this.#agent, allowPartialTrustChain: true, ...access.tls });
+  }
+
+  closeIdle(): void {
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+  }
+
+  #run(exchange: Exchange, options: https.RequestOptions, maxBytes = Infinity): Promise<Reply> {
+    const { method, headers, patienceMs, signal } = exchange;
+    const path = this.url.pathname.replace(/\/+$/, "") + exchange.target;
+    const request = this.#transport.request(this.url, { ...options, method, path, headers });
+    const waitsUntil = now() + (exchange.waitMs ?? 0);
+    let [received, over] = [0, false];
+    const abort = (error: unknown) => over || request.destroy(error instanceof Error ? error : undefined);
+    const watchdog = setInterval(async () => {
+      const before = received;
+      await new Promise(setImmediate); // After a busy spell of this process, timers run before the answer is read.
+      if (over || received > before) return;
+      if (!exchange.sent || now() > waitsUntil + patienceMs / 2) return abort(new Silence("it did not answer in time"));
+      this.#probe ??= this.send({ method: "GET", target: "/v1/whoami", headers: credentialsIn(headers), patienceMs }).finally(() => {
+        this.#probe = undefined;
+      });
+      return this.#probe.catch(abort);
+    }, patienceMs);
+    signal?.addEventListener("abort", abort);
+
+    return new Promise<Reply>((resolve, reject) => {
+      const connected = () => (exchange.sent = true);
+      request.on("socket", (socket) =>
+        request.reusedSocket ? connected() : socket.once(this.#transport === https ? "secureConnect" : "connect", connected),
+      );
+      request.on("error", (error: NodeJS.ErrnoException) => {
+        reject(!exchange.sent && /CERT|SSL|EPROTO|SIGNATURE/.test(error.code ?? "") ? new WrongServer(error.message) : error);
+      });
+      request.on("response", (response) => {
+        const chunks: Buffer[] = [];
+        response.on("error", reject).on("data", (chunk: Buffer) => {
+          chunks.push(chunk);
+          watchdog.refresh();
+          received += chunk.length;
+          if (received > maxBytes) abort(new WrongServer("its answer is too long"));
+        });
+        response.on("end", () => resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) }));
+      });
+      request.end(exchange.body);
+    }).finally(() => {
+      over = true;
+      clearInterval(watchdog);
+      signal?.removeEventListener("abort", abort);
+    });
+  }
+}
+
+const credentialsIn = (headers: Exchange["headers"]) => (headers?.authorization ? { authorization: headers.authorization } : undefined);

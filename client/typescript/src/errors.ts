@@ -1,0 +1,59 @@
+import type { Answer } from "./types.js";
+
+/** A call did not succeed. Test `code`, which also holds outcomes such as "conflict". `details` is the whole answer. */
+export class RaftboardError extends Error {
+  override name = "RaftboardError";
+  readonly code: string;
+
+  constructor(readonly details: Answer) {
+    const code = details.code ?? details.outcome;
+    super(`${code}: ${details.message ?? details.text}${details.hint ? ` (${details.hint})` : ""}`);
+    this.code = code;
+  }
+}
+
+/** A job throws this to park its item, because another attempt would fail too. */
+export class Permanent extends Error {
+  override name = "Permanent";
+}
+
+/** A job throws this to delay its item without using an attempt. `delay` is in milliseconds, or the text of a header Retry-After. */
+export class RetryAfter extends Error {
+  override name = "RetryAfter";
+  readonly delayMs: number;
+
+  constructor(delay: number | string, reason = "the job asked for a delay") {
+    super(reason);
+    const ms = typeof delay === "number" ? delay : Number.isNaN(Number(delay)) ? Date.parse(delay) - Date.now() : Number(delay) * 1000;
+    if (Number.isNaN(ms)) throw new TypeError(`${delay} is no delay: give milliseconds, or the text of a header Retry-After`);
+    this.delayMs = Math.min(Math.max(Math.ceil(ms), 1), 86_400_000);
+  }
+}
+
+/** Like RetryAfter, but the worker rests, and others can take the item at once. */
+export class PauseWorker extends RetryAfter {
+  override name = "PauseWorker";
+}
+
+export function failure(code: string, message: string, hint: string, more?: Answer): RaftboardError {
+  return new RaftboardError({ ...more, code, message, hint });
+}
+
+export function hasCode(error: unknown, ...codes: string[]): error is RaftboardError {
+  return error instanceof RaftboardError && codes.includes(error.code);
+}
+
+export function isLeaseLost(error: unknown): error is RaftboardError {
+  return hasCode(error, "lease_expired", "stale_lease", "no_lease", "not_holder");
+}
+
+/** Whether the same call may succeed later. */
+export function isTransient(error: unknown): boolean {
+  return hasCode(error, "unavailable", "store_unavailable") || (error instanceof RaftboardError && error.details.status === 429);
+}
+
+/** Whether the cluster's feature level or the node's release lacks a route or a field. */
+export function isUnsupported(error: unknown): boolean {
+  if (!hasCode(error, "bad_request")) return hasCode(error, "not_active");
+  return ["path", "method"].includes(error.details.field) || error.details.message.endsWith('" is unknown');
+}

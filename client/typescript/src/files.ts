@@ -1,0 +1,50 @@
+// Fetches the files of an item and of its prerequisites' results.
+import { createHash } from "node:crypto";
+import { mkdir, open } from "node:fs/promises";
+import { dirname, resolve, sep } from "node:path";
+import { failure, Permanent } from "./errors.js";
+import type { Session } from "./session.js";
+import type { Attachment } from "./types.js";
+
+const PIECE_BYTES = 4 << 20;
+const STORE_WAIT_MS = 60_000;
+
+export async function fetchInputs(session: Session, item: string, directory: string, signal: AbortSignal): Promise<void> {
+  let after: string | undefined;
+  do {
+    const page = await session.send("GET", "attachments", { query: { item, after }, signal });
+    for (const { prerequisite, withheld, attachments, ref } of page.rows) {
+      if (withheld) throw failure("forbidden", `the files of ${prerequisite ?? item} are withheld`, "use a token whose keys include them");
+      for (const file of attachments) {
+        await download(session, ref, file, pathIn(directory, prerequisite ? `needs/${prerequisite}/${file.name}` : file.name), signal);
+      }
+    }
+    after = page.next;
+  } while (after);
+}
+
+export function pathIn(directory: string, name: string): string {
+  const path = resolve(directory, name);
+  const special = sep === "\\" && /:|(^|\/)(con|prn|aux|nul|com\d|lpt\d)(\.|\/|$)/i.test(name);
+  if (path.startsWith(resolve(directory) + sep) && !name.split(/[/\\]/).includes("..") && !special) return path;
+  throw new Permanent(`${JSON.stringify(name)} is no safe name for a file: attach it under another`);
+}
+
+async function download(session: Session, ref: string, file: Attachment, path: string, signal: AbortSignal): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  const opened = await open(path, "wx", file.executable ? 0o700 : 0o600); // Two names may be one on this file system.
+  const hash = createHash("sha256");
+  try {
+    for (let offset = 0; offset < file.size; offset += PIECE_BYTES) {
+      const headers = { range: `bytes=${offset}-${Math.min(offset + PIECE_BYTES, file.size) - 1}` };
+      const call = { query: { ref, name: file.name }, headers, raw: true, waitMs: STORE_WAIT_MS, signal };
+      const { bytes } = await session.send("GET", "download", call);
+      hash.update(bytes);
+      await opened.writeFile(bytes);
+    }
+  } finally {
+    await opened.close();
+  }
+  if (hash.digest("hex") === file.sha256) return;
+  throw failure("attachment_lost", `${file.name} has arrived with another SHA-256`, "run `raftboard attachments check --verify`");
+}

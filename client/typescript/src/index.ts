@@ -1,0 +1,3 @@
+export { Board, connect } from "./board.js";
+export { PauseWorker, Permanent, RaftboardError, RetryAfter } from "./errors.js";
+export type * from "./types.js";

@@ -1,0 +1,129 @@
+// The logs, progress and counts of attempts. The board takes output by its offset and counts as totals, so any report may be sent twice.
+import { isTransient } from "./errors.js";
+import { masked, secretsIn } from "./masking.js";
+import type { Call, Session } from "./session.js";
+import { now } from "./time.js";
+import type { Answer } from "./types.js";
+
+const TAIL_BYTES = 32 << 10;
+const LINE_BYTES = 512;
+const REQUEST_BYTES = 512 << 10;
+const MAX_COUNT_NAMES = 16;
+const LAST_COUNTS_MS = 60_000;
+
+export class Journal {
+  readonly counts = new Map<string, number>();
+  unsent = Buffer.alloc(0);
+  #secrets: string[] | undefined;
+  #progress: string | undefined;
+  #printed = 0;
+  #printedAt = 0;
+  #changes = 0;
+  #closed = false;
+
+  constructor(
+    readonly lease: string,
+    private readonly reporter: Reporter,
+  ) {}
+
+  #masked(text: string): Buffer {
+    this.#secrets ??= secretsIn(process.env);
+    return Buffer.from(masked(text, [...this.#secrets, this.reporter.session.access.token ?? ""]));
+  }
+
+  /** Masks before it cuts, or the start of a secret would stay. */
+  line(text: string): string {
+    return new TextDecoder().decode(this.#masked(text).subarray(0, LINE_BYTES), { stream: true });
+  }
+
+  log(text: string): void {
+    const data = this.#masked(`${text}\n`);
+    this.unsent = Buffer.concat([this.unsent, data.subarray(-TAIL_BYTES)]).subarray(-TAIL_BYTES);
+    this.#printed += data.length;
+    this.#printedAt = now();
+    this.#changed();
+  }
+
+  progress(text: string): void {
+    this.#progress = this.line(text);
+    this.#changed();
+  }
+
+  count(name: string, amount: number): void {
+    const total = (this.counts.get(name) ?? 0) + amount;
+    if (!/^[\w.-]{1,32}$/.test(name)) throw new RangeError(`"${name}" cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_"`);
+    if (!Number.isFinite(amount) || amount < 0 || total > 1e15) throw new RangeError(`${name} is ${amount}: count a number from 0 to 1e15`);
+    if (!this.counts.has(name) && this.counts.size === MAX_COUNT_NAMES) throw new RangeError(`use at most ${MAX_COUNT_NAMES} counts`);
+    this.counts.set(name, total);
+    this.#changed();
+  }
+
+  close(): void {
+    if (!this.#closed && this.#printed) this.#changed();
+    this.#closed = true;
+  }
+
+  /** Returns the report that rides on the ending. If an earlier one is answered later, the journal becomes due again. */
+  lastReport(): ReturnType<Journal["report"]> | undefined {
+    this.close();
+    return this.reporter.due.has(this) ? this.report() : undefined;
+  }
+
+  #changed(): void {
+    this.#changes++;
+    this.reporter.due.add(this);
+  }
+
+  /** Returns the news, and a function to call when the board has them. */
+  report(): { json: Answer; delivered: () => void } {
+    const [changes, end] = [this.#changes, this.#printed];
+    const json: Answer = { progress: this.#progress, counts: Object.fromEntries(this.counts), last: this.#closed };
+    if (this.unsent.length) json.output = [{ offset: end - this.unsent.length, data: this.unsent.toString("base64") }];
+    if (end) json.quiet_ms = Math.ceil(now() - this.#printedAt);
+    const delivered = () => {
+      this.unsent = this.unsent.subarray(Math.max(this.unsent.length - (this.#printed - end), 0));
+      this.reporter.due.delete(this);
+      if (this.#changes > changes) this.reporter.due.add(this);
+    };
+    return { json, delivered };
+  }
+}
+
+/** Sends the journals of all a worker's attempts in one bounded request. */
+export class Reporter {
+  /** The journals that have news, in the order of their turns. */
+  readonly due = new Set<Journal>();
+
+  constructor(readonly session: Session) {}
+
+  /** Returns false if an outage has kept the reports from the board. */
+  async send(call: Call): Promise<boolean> {
+    let room = REQUEST_BYTES;
+    const journals = [...this.due].filter((journal) => {
+      room -= journal.unsent.length + LINE_BYTES;
+      return room > 0;
+    });
+    if (!journals.length) return true;
+    const reports = journals.map((journal) => ({ lease: journal.lease, ...journal.report() }));
+    const refused = (cause: unknown) => this.session.warnSeldom("report", `the board did not take the log or counts of a job: ${cause}`);
+    try {
+      const body = { reports: reports.map(({ lease, json }) => ({ lease, ...json })) };
+      const { results } = await this.session.send("POST", "claims/report", { ...call, body, idempotencyKey: "" });
+      for (const row of results) if (row.code && row.code !== "not_found") refused(row.message); // A purged item needs no log.
+    } catch (error) {
+      if (isTransient(error) || call.signal?.aborted) return false;
+      refused(error);
+    }
+    for (const report of reports) report.delivered();
+    return true;
+  }
+
+  /** Waits longer for counts than for logs, because budgets rest on them. */
+  async flush(): Promise<void> {
+    const deadline = now() + ([...this.due].some((journal) => journal.counts.size) ? LAST_COUNTS_MS : 0);
+    while (this.due.size) {
+      if (await this.send({ persists: () => now() < deadline })) continue;
+      return this.session.warn("the last logs and counts of some attempts have not reached the board, so its sums may lack them");
+    }
+  }
+}

@@ -1,0 +1,105 @@
+// One lease, which is renewed until it ends.
+import { setMaxListeners } from "node:events";
+import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError } from "./errors.js";
+import type { Call, Session } from "./session.js";
+import { backoff, now, pause } from "./time.js";
+import type { Answer } from "./types.js";
+
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
+export class Lease {
+  /** Tells the job to stop. */
+  readonly job = new AbortController();
+  /** Why the lease has ended. A loss by this client's clock is not one, since after an outage the board still takes a result. */
+  loss: RaftboardError | undefined;
+  /** A request has waited in vain for the cluster, or for room. */
+  gaveUp = false;
+  readonly #timers: { renewal?: NodeJS.Timeout; expiry?: NodeJS.Timeout; limit?: NodeJS.Timeout } = {};
+  #renewing: AbortController | undefined;
+  #expiresAt = 0;
+  #over = false;
+
+  constructor(
+    readonly session: Session,
+    readonly grant: Answer,
+    private readonly draining: AbortSignal,
+  ) {
+    setMaxListeners(0, this.job.signal);
+  }
+
+  /** `askedAt` is a moment before the board began to count. */
+  async start(askedAt: number): Promise<void> {
+    const { time_limit_in_ms: limitMs, ttl_ms: ttlMs } = this.grant;
+    if (limitMs < LONGEST_TIMER_MS) this.#timers.limit = setTimeout(() => this.endedBy("time_limit"), limitMs);
+    if (now() - askedAt < ttlMs / 3) this.#renewed(askedAt);
+    // After a wait or a retry, the age of the grant is unknown.
+    while (now() >= this.#expiresAt && !this.#over && !this.draining.aborted) await this.#renew();
+  }
+
+  #schedule(timer: "renewal" | "expiry", at: number, task: () => void): void {
+    clearTimeout(this.#timers[timer]);
+    if (!this.#over) this.#timers[timer] = setTimeout(task, Math.min(Math.max(at - now(), 0), LONGEST_TIMER_MS));
+  }
+
+  #renewed(askedAt: number): void {
+    const { key, ttl_ms: ttlMs } = this.grant;
+    this.#expiresAt = askedAt + ttlMs;
+    this.#schedule("renewal", askedAt + ttlMs / 3, () => this.#renew());
+    if (now() >= this.#expiresAt) return;
+    this.#schedule("expiry", this.#expiresAt, () => {
+      this.job.abort(failure("lease_expired", `no node renewed the lease of ${key} for ${ttlMs} ms`, "stop the work"));
+    });
+  }
+
+  async #renew(): Promise<void> {
+    clearTimeout(this.#timers.renewal);
+    this.#renewing ??= new AbortController();
+    const [askedAt, call] = [now(), { idempotencyKey: "", urgentMs: this.grant.ttl_ms / 6, signal: this.#renewing.signal }];
+    try {
+      await this.session.send("POST", `claims/${this.grant.lease}/heartbeat`, call);
+      this.#renewed(askedAt);
+    } catch (error) {
+      if (isTransient(error)) this.#schedule("renewal", now() + backoff(1), () => this.#renew());
+      else if (!this.#over) this.lose(error as RaftboardError);
+    }
+  }
+
+  endedBy(cause: string): void {
+    const what = { cancelled: "was cancelled", time_limit: "exceeded its time limit" }[cause] ?? `is no longer yours (${cause})`;
+    this.lose(failure("no_lease", `${this.grant.key} ${what}`, "stop the work", { your_lease: { cause } }));
+  }
+
+  get cause(): string {
+    return this.loss?.details.your_lease?.cause ?? "";
+  }
+
+  lose(error: RaftboardError): void {
+    this.loss ??= error;
+    this.stop();
+    // A model that has ended the item with a tool may still say its last words.
+    if (!["completed", "failed", "released"].includes(this.cause)) this.job.abort(error);
+  }
+
+  stop(): void {
+    this.#over = true;
+    Object.values(this.#timers).forEach(clearTimeout);
+    this.#renewing?.abort();
+  }
+
+  /** Outlasts an outage and a full board, because giving up would throw paid work away. A worker that drains waits only so long. */
+  async send(method: string, route: string, call: Call): Promise<Answer> {
+    const began = now();
+    const persists = () => !this.loss && !this.gaveUp && (!this.draining.aborted || now() < began + this.grant.ttl_ms);
+    for (let failures = 0; ; failures++) {
+      try {
+        return await this.session.send(method, `claims/${this.grant.lease}/${route}`, { persists, ...call });
+      } catch (error) {
+        if (isLeaseLost(error)) this.lose(error);
+        this.gaveUp ||= !persists();
+        if (!hasCode(error, "limit_board_bytes") || !persists()) throw error;
+        this.session.warnSeldom("room", `${this.grant.key} waits for room: ${error.message}`);
+        await pause(backoff(failures));
+      }
+    }
+  }
+}

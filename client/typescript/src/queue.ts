@@ -1,0 +1,35 @@
+// Tells when a queue has ended.
+import { failure, isUnsupported } from "./errors.js";
+import type { Call, Session } from "./session.js";
+import { now, pause } from "./time.js";
+import type { Answer } from "./types.js";
+
+/** Adds `left`, the number of items that can still end by themselves. `feeders` is as in GET /queue. */
+export async function countQueue(session: Session, pattern: string, feeders: number, call: Call): Promise<Answer> {
+  const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders } }).catch((error) => {
+    if (!isUnsupported(error)) throw error;
+    return session.send("GET", "queue", { ...call, query: { pattern } }); // A node before 0.5.0 knows no feeders.
+  });
+  if (queue.owed) session.warnSeldom("owed", `triggers have yet to post ${queue.owed} of ${pattern}: if the board is full, purge it`);
+  const { ready, delayed, blocked, held } = queue.counts;
+  return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
+}
+
+export async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<void> {
+  const deadline = now() + waitMs;
+  for (let postedBefore = 0; ; ) {
+    const began = now();
+    const queue = await countQueue(session, pattern, postedBefore, { ...call, persists: () => now() < deadline });
+    const { left, open, feeders, counts, stuck } = queue;
+    if (!(left || open || feeders?.awaited)) {
+      const without = counts.parked + (counts.cancelled ?? 0) + stuck;
+      if (without) session.warn(`${without} of the items of ${pattern} have no result, because they are parked, cancelled or stuck`);
+      else if (!counts.done) session.warn(`no item matches ${pattern}, so there is nothing to wait for`);
+      if (feeders?.note) session.warn(`${pattern} is not complete: ${feeders.note}`);
+      return;
+    }
+    if (now() >= deadline) throw failure("timeout", `${pattern} has ${left || "yet to get its"} unfinished items`, "wait longer", queue);
+    postedBefore = feeders?.posted_before ?? postedBefore;
+    await pause(Math.min(250 + 10 * (now() - began), 3000, deadline - now()), call.signal); // A long queue is costly to count.
+  }
+}

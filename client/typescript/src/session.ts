@@ -1,0 +1,241 @@
+// Failover, and retries that apply a write once.
+import { randomBytes } from "node:crypto";
+import { userInfo } from "node:os";
+import { Access, setting } from "./access.js";
+import { Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
+import { failure, RaftboardError } from "./errors.js";
+import { decode, encode } from "./json.js";
+import { backoff, now, pause, Turns } from "./time.js";
+import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
+
+const FIRST_TRY_MS = 2000;
+const MAX_BODY_BYTES = 4 << 20;
+const MAX_IN_FLIGHT = 64;
+const SLOWEST_BYTES_PER_MS = 20;
+
+/** An empty `idempotencyKey` sends none, for a request that is safe to repeat. */
+export interface Call extends RequestOptions {
+  /** How long the node may hold the request. */
+  waitMs?: number;
+  timeoutMs?: number;
+  /** Shortens the first try, and lets the call pass those that wait for their turn. A burst must not cost a lease. */
+  urgentMs?: number;
+  /** The call outlasts its timeout for as long as this is true. */
+  persists?: () => boolean;
+}
+
+/** A series of idempotency keys that one call at a time uses. The board keeps only the newest, so a client never runs out. */
+interface Lane {
+  name: string;
+  counter: number;
+  /** A request may still arrive, and only the lane's record stops it. */
+  unanswered?: boolean;
+}
+
+export const randomName = () => randomBytes(12).toString("hex");
+
+export class Session {
+  readonly access: Access;
+  readonly board: string;
+  readonly timeoutMs: number;
+  readonly warn: (message: string) => void;
+  incarnation: string | undefined;
+  readonly #name: string | undefined;
+  readonly #endpoints: Endpoint[]; // The first is in use.
+  readonly #lanes: Lane[] = [];
+  readonly #turns = new Turns(MAX_IN_FLIGHT);
+  readonly #warnedAt = new Map<string, number>();
+  #answeredAt = 0;
+  #crowded = false;
+  #rev = 0;
+  #wentBack: Error | undefined;
+
+  constructor(options: ConnectOptions) {
+    this.access = new Access(options);
+    this.board = options.board ?? setting("BOARD") ?? "default";
+    this.timeoutMs = options.timeoutMs ?? milliseconds(setting("TIMEOUT") ?? "10s");
+    if (!(this.timeoutMs > 0)) throw new RangeError("give timeoutMs a positive number, or RAFTBOARD_TIMEOUT a duration such as 30s");
+    this.warn = options.warn ?? ((message) => console.error(`raftboard: ${message}`));
+    if (!(options.url || options.board || options.profile || options.login)) this.incarnation = setting("INCARNATION");
+    const stated = options.as ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
+    this.#name = stated ?? (this.access.token || this.access.tls.cert ? undefined : systemUser());
+    this.#endpoints = this.access.urls.map((url) => new Endpoint(url, this.access));
+  }
+
+  /** Warns at most once a minute about one subject. */
+  warnSeldom(subject: string, message: string): void {
+    if (now() - (this.#warnedAt.get(subject) ?? -Infinity) < 60_000) return;
+    this.#warnedAt.set(subject, now());
+    this.warn(message);
+  }
+
+  /** Returns the answer to a success, and throws any other. The path is relative to the board unless it starts with a slash. */
+  async send(method: string, path: string, call: Call = {}): Promise<Answer> {
+    if (this.#wentBack) throw this.#wentBack;
+    const body = call.body === undefined || call.body instanceof Uint8Array ? call.body : Buffer.from(encode(call.body, "body"));
+    if (body && body.length > MAX_BODY_BYTES) {
+      throw failure("too_large", `the request has ${body.length} bytes, and the limit is ${MAX_BODY_BYTES}`, "send less at once");
+    }
+    const began = now();
+    const run = async () => {
+      const needsKey = method !== "GET" && call.idempotencyKey === undefined;
+      let lane = needsKey ? (this.#lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
+      const idempotencyKey = lane ? lane.name + (++lane.counter).toString(16).padStart(12, "0") : call.idempotencyKey;
+      try {
+        // The wait for a turn counts only while the cluster answers nobody.
+        return await this.#tryNodes(method, path, { ...call, idempotencyKey, body }, Math.max(began, this.#answeredAt), lane);
+      } catch (error) {
+        // The caller may repeat this key, so it must stay the newest of its lane.
+        if (!(error instanceof RaftboardError) || error.details.proposed === "unknown") lane = undefined;
+        throw error;
+      } finally {
+        if (lane) this.#lanes.push(lane);
+      }
+    };
+    return call.waitMs || call.urgentMs || call.persists ? run() : this.#turns.take(run);
+  }
+
+  async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
+    const { body, signal, timeoutMs = this.timeoutMs } = call;
+    const [endpoints, onBoard, target] = [this.#endpoints, !path.startsWith("/"), this.#target(path, call)];
+    const waitMs = (call.waitMs ?? 0) + (body?.length ?? 0) / SLOWEST_BYTES_PER_MS;
+    const firstTryMs = Math.min(call.urgentMs ?? Infinity, FIRST_TRY_MS, timeoutMs / endpoints.length);
+    const causes = new Map<Endpoint, NodeJS.ErrnoException>();
+    let [inDoubt, silences, waited] = [false, 0, 0];
+    for (let tries = 1; ; tries++) {
+      signal?.throwIfAborted();
+      const [endpoint, sentAt, seenRev, token] = [endpoints[0] as Endpoint, now(), this.#rev, this.access.token];
+      const leftMs = call.persists?.() ? Infinity : began + waited + timeoutMs - sentAt;
+      const patienceMs = Math.max(Math.min(firstTryMs * 2 ** Math.min(silences, 4), leftMs), Math.min(firstTryMs, 500));
+      // Only an answer that arrives before this try ends can show that nothing was done.
+      const headers = this.#headers(call, onBoard, waitMs + patienceMs * 0.6);
+      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal };
+      let cause: Error;
+      try {
+        const reply = await endpoint.send(exchange);
+        const answer = parse(reply, call);
+        if (reply.status < 500) this.#answeredAt = now();
+        if (onBoard) await this.#note(reply, call, seenRev);
+        if (reply.status < 300) return answer;
+        cause = new RaftboardError(answer);
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (error === this.#wentBack) throw error;
+        cause = error as Error;
+      }
+      causes.set(endpoint, cause);
+      waited = Math.min(waited + now() - sentAt, waitMs);
+      const refusal = cause instanceof RaftboardError ? cause.details : undefined;
+      const unanswered = refusal ? refusal.proposed === "unknown" : exchange.sent && !(cause instanceof WrongServer);
+      if (unanswered && method !== "GET") inDoubt = true;
+      if (lane) lane.unanswered ||= inDoubt;
+      if (cause instanceof Silence) silences++;
+      if (!refusal || refusal.code === "unauthenticated") this.access.reload();
+      if (token !== this.access.token) continue;
+
+      const limited = refusal?.status === 429;
+      const passes = !refusal || limited || ["unavailable", "read_timeout", "slow_reader"].includes(refusal.code);
+      if (!passes && !(refusal.code === "store_unavailable" && tries < endpoints.length)) {
+        // A node gives these answers without looking up the idempotency key.
+        if (inDoubt && ["unauthenticated", "reset", "internal"].includes(refusal.code)) throw this.#unavailable(causes, inDoubt, call);
+        if (refusal.code !== "unauthenticated" || !this.access.origin) throw cause;
+        throw new RaftboardError({ ...refusal, hint: `the token comes from ${this.access.origin}: log in with a new string` });
+      }
+      if (!this.#answeredAt && !inDoubt && endpoints.every((one) => causes.get(one) instanceof WrongServer)) {
+        throw failure("bad_request", describe(causes), "check the URLs, and the login or cacert", { field: "url" });
+      }
+      if (!limited && endpoints[0] === endpoint) {
+        endpoint.closeIdle();
+        endpoints.push(...endpoints.splice(0, 1));
+      }
+      if (now() >= began + waited + timeoutMs && (tries >= endpoints.length || leftMs < 0)) {
+        if (!call.persists?.()) throw limited && !inDoubt ? cause : this.#unavailable(causes, inDoubt, call);
+        this.warnSeldom("outage", `${describe(causes)}; the client keeps trying`);
+      }
+      const askedMs = limited ? Math.min(refusal.retry_after_ms ?? 0, timeoutMs) : 0;
+      if (limited || tries % endpoints.length === 0) await pause(askedMs + backoff(tries / endpoints.length - 1), signal);
+    }
+  }
+
+  #unavailable(causes: Map<Endpoint, Error>, inDoubt: boolean, call: Call): RaftboardError {
+    if (!inDoubt) return failure("unavailable", describe(causes), "nothing was done: check that the nodes run", { proposed: "no" });
+    const hint = "a try may have been done: read first, or repeat the call with details.idempotency_key as its idempotencyKey";
+    return failure("unavailable", describe(causes), hint, { proposed: "unknown", idempotency_key: call.idempotencyKey });
+  }
+
+  #target(path: string, call: Call): string {
+    const pairs = Object.entries(call.query ?? {}).flatMap(([name, values]) =>
+      [values ?? []].flat().map((value) => `${name}=${encodeURIComponent(value)}`),
+    );
+    const whole = path.startsWith("/") ? path : `/v1/boards/${this.board}/${path}`;
+    return whole.split("/").map(encodeURIComponent).join("/") + (pairs.length ? `?${pairs.join("&")}` : "");
+  }
+
+  #headers(call: Call, onBoard: boolean, leaderWaitMs: number): Record<string, string> {
+    const all = Object.entries({
+      "user-agent": "raftboard-typescript",
+      authorization: this.access.token && `Bearer ${this.access.token}`,
+      "idempotency-key": call.idempotencyKey,
+      "raftboard-as": this.#name,
+      "raftboard-incarnation": onBoard ? this.incarnation : "",
+      "raftboard-leader-wait-ms": String(Math.ceil(leaderWaitMs)),
+      ...call.headers,
+    }).filter((pair): pair is [string, string] => Boolean(pair[1]));
+    for (const [name, value] of all) if (/[^ -~]/.test(value)) throw new TypeError(`${name} may contain only printable ASCII characters`);
+    return Object.fromEntries(all);
+  }
+
+  /** Notices a board that has lost acknowledged writes, on which old versions and leases would mean something else. */
+  async #note({ headers }: Reply, call: Call, seenRev: number): Promise<void> {
+    this.incarnation ??= headers["raftboard-incarnation"] as string | undefined;
+    this.#crowded ||= "raftboard-forget-lane" in headers;
+    const rev = Number(headers["raftboard-rev"]);
+    if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return;
+    this.#rev = Math.max(this.#rev, rev);
+    if (rev >= seenRev || call.waitMs || headers["idempotent-replayed"] || headers["raftboard-stale"]) return;
+    // Some answers rightly name an earlier revision, so the board itself is asked. If that fails, the next answer is checked.
+    const board = await this.send("GET", `/v1/boards/${this.board}`, { urgentMs: FIRST_TRY_MS }).catch(() => undefined);
+    if (!board || board.incarnation !== this.incarnation || board.rev >= seenRev) return;
+    const message = `the board went back from rev ${seenRev} to rev ${board.rev}, so the cluster has lost acknowledged writes`;
+    this.#wentBack = failure("reset", message, "stop your workers, and follow docs/lost-writes.md");
+    throw this.#wentBack;
+  }
+
+  async close(): Promise<void> {
+    const names = this.#lanes.splice(0).flatMap((lane) => (this.#crowded && !lane.unanswered ? lane.name : []));
+    while (names.length) await this.send("POST", "lanes/forget", { body: { lanes: names.splice(0, 256) }, idempotencyKey: "" });
+    for (const endpoint of this.#endpoints) endpoint.closeIdle();
+  }
+}
+
+function describe(causes: Map<Endpoint, NodeJS.ErrnoException>): string {
+  return Array.from(causes, ([endpoint, cause]) => `${endpoint.url.origin}: ${cause.message || cause.code}`).join("; ");
+}
+
+function parse({ status, headers, body }: Reply, call: Call): Answer {
+  if (status < 300 && call.raw) return { bytes: body };
+  if (headers["content-type"]?.startsWith(status < 300 ? "application/json" : "application/problem+json")) {
+    const answer = decode(body.toString());
+    if (status < 300 || answer.code || answer.outcome) return answer;
+  }
+  const message = `a proxy or another server answered ${status} ${JSON.stringify(body.toString("utf8", 0, 100))}`;
+  if (status === 413) return { code: "too_large", field: "proxy", message, hint: "raise the proxy's limit on request bodies to 4 MiB" };
+  if (status === 429) return { code: "limit_requests", status, message, retry_after_ms: Number(headers["retry-after"]) * 1000 || 0 };
+  // A proxy that answers 5xx or 408 may have passed the request on.
+  throw status >= 300 && status < 500 && status !== 408 ? new WrongServer(message) : new Error(message);
+}
+
+function milliseconds(duration: string): number {
+  const units: Answer = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+  return duration.split(/(?<=[a-z])(?=\d)/).reduce((sum, part) => sum + Number.parseFloat(part) * units[part.replace(/^[\d.]+/, "")], 0);
+}
+
+/** Makes a principal's name of the user's, as the command line does. */
+function systemUser(): string {
+  try {
+    const name = userInfo().username.toLowerCase();
+    return /[a-z].{0,47}/.exec(name.replace(/[^\w-]/g, "-"))?.[0] ?? "anonymous";
+  } catch {
+    return "anonymous"; // A container's user often has no name.
+  }
+}

@@ -1,0 +1,195 @@
+// The public types. Options are in camel case, while records keep the names that they have over HTTP and in `-o json`.
+
+/** A JSON object of the HTTP interface. A node's /openapi.json describes its members. */
+// biome-ignore lint/suspicious/noExplicitAny: the members depend on the route.
+export type Answer = Record<string, any>;
+
+/** What a value becomes when it is stored and read again. A Date, for example, becomes a string. */
+export type Stored<T> = T extends undefined ? null : AsJson<T>;
+type AsJson<T> = T extends { toJSON(): infer J } ? J : T extends object ? { [K in keyof T]: AsJson<T[K]> } : T;
+
+/** An option wins over its variable, such as RAFTBOARD_TOKEN_FILE for `tokenFile`, and that wins over the login. */
+export interface ConnectOptions {
+  /** The HTTP URLs of the nodes, as a list or with commas. */
+  url?: string | readonly string[];
+  board?: string;
+  /** The name of a saved login, or "none". */
+  profile?: string;
+  /** A string from `raftboard invite`. */
+  login?: string;
+  token?: string;
+  tokenFile?: string;
+  cacert?: string;
+  cert?: string;
+  keyFile?: string;
+  serverName?: string;
+  /** Your name on a cluster without authentication. */
+  as?: string;
+  /** Tool calls under one name are one agent. By default each client and each job is its own. */
+  agent?: string;
+  /** How long a call keeps trying the nodes. The default is 10 s. */
+  timeoutMs?: number;
+  /** Gets the warnings that otherwise go to standard error. */
+  warn?: (message: string) => void;
+}
+
+export interface CallOptions {
+  signal?: AbortSignal;
+  /** Repeats a write whose outcome is unknown. Take it from the error's `details.idempotency_key`. */
+  idempotencyKey?: string;
+}
+
+export interface RequestOptions extends CallOptions {
+  query?: Record<string, string | number | boolean | readonly string[] | undefined>;
+  /** A JSON value, or bytes that are sent as they are. */
+  body?: unknown;
+  headers?: Record<string, string>;
+  /** Returns `{ bytes }` instead of decoding the answer, as for a download. */
+  raw?: boolean;
+}
+
+export interface Provenance {
+  summary?: string;
+  source?: string;
+  cites?: readonly string[];
+}
+
+export interface WriteOptions extends CallOptions, Provenance {
+  /** With `job.lease`, the write happens only while the job holds its item. */
+  lease?: string;
+}
+
+export interface Written {
+  key: string;
+  version: number;
+  rev: number;
+}
+
+/** These members say that a record, or something that it cites, was found to be wrong. */
+export interface Marks {
+  invalidated?: { by: string; reason?: string; time: string };
+  rests_on_invalidated?: string[];
+  rests_on_more?: boolean;
+  rests_on_unknown?: boolean;
+}
+
+export interface Entry<T> extends Written, Marks, Provenance {
+  value: T;
+  author: string;
+  time: string;
+  attachments?: Attachment[];
+}
+
+export interface Attachment {
+  name: string;
+  size: number;
+  sha256: string;
+  executable?: boolean;
+}
+
+export interface Hits {
+  hits: (Marks & { ref: string; key: string; kind: string; author: string; score: number; snippet: string; superseded?: boolean })[];
+  total: number;
+  /** What the search could not look at. */
+  left_out: string[];
+  /** The words that no record has. */
+  unmatched?: string[];
+}
+
+export interface ItemOptions extends Provenance {
+  /** From 0, which is claimed first, to 9. */
+  priority?: number;
+  delayMs?: number;
+  /** The items that must be done first. */
+  needs?: readonly string[];
+  /** Keys and patterns of the items that must have ended first, in any way. */
+  after?: readonly string[];
+  assignee?: string;
+  /** What `POST uploads` has returned for each file. */
+  attachments?: readonly Attachment[];
+}
+
+export interface Item extends ItemOptions {
+  key: string;
+  value: unknown;
+}
+
+export interface Posted {
+  posted: number;
+  existing: number;
+  /** How many of the existing items have another value on the board. */
+  different: number;
+}
+
+export interface ItemResult<Result, Input> {
+  key: string;
+  input: Input;
+  result: Result;
+  attempts: number;
+  worker: string;
+  result_ref?: string;
+  result_mark?: Marks;
+  result_gone?: boolean;
+  result_withheld?: boolean;
+  input_warnings?: string[];
+  attachments?: Attachment[];
+  sums?: Record<string, number>;
+}
+
+export interface Tool<Schema> {
+  description: string;
+  inputSchema: Schema;
+  /** Returns the text for the model, also after a refusal that the model can mend. */
+  execute(input: unknown, options?: { abortSignal?: AbortSignal }): Promise<string>;
+}
+
+/** One attempt at an item. */
+export interface Job<Input = unknown> {
+  readonly key: string;
+  readonly input: Input;
+  /** Aborts after a cancel, at the time limit, and when the lease is lost or no node has renewed it in time. */
+  readonly signal: AbortSignal;
+  /** From 1. */
+  readonly attempt: number;
+  /** From 0 to one below the concurrency, as for choosing a GPU. */
+  readonly slot: number;
+  readonly lease: string;
+  /** Holds the item's files, and those of its prerequisites below needs/KEY/, until the job ends. It is unset without files. */
+  readonly inputDir: string | undefined;
+  /** A sentence for each part of the input that is invalidated, outdated or missing. */
+  readonly inputWarnings: readonly string[];
+  readonly needs: readonly { key: string; result_ref?: string; purged?: boolean }[];
+  /** The whole answer to the claim, with `previous`, `retried`, `input_marks` and `input_gaps`. */
+  readonly grant: Answer;
+  /** Reads the result of one of `needs`. */
+  resultOf<T = unknown>(key: string): Promise<T>;
+  /** Runs `fn` and stores its result, unless an attempt at this item has already stored one under that name. */
+  step<T>(name: string, fn: () => T | PromiseLike<T>): Promise<Stored<T>>;
+  /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
+  log(...parts: unknown[]): void;
+  progress(text: string): void;
+  /** Adds to a count of this attempt, such as "tokens" or "usd". An undefined amount adds nothing. */
+  count(name: string, amount: number | undefined): void;
+}
+
+export interface WorkOptions {
+  concurrency?: number;
+  /** How long a lease lives after each renewal. The default is the namespace's. */
+  ttlMs?: number;
+  /** Returns when nothing is left, or throws the code "stuck" if parked items or their dependents are. */
+  untilEmpty?: boolean;
+  /** Parks an item after so many attempts. The default is the namespace's limit, or else 3. With 0 the worker sets none. */
+  maxAttempts?: number;
+  /** The delay after a failure. By default it doubles with each attempt, from 1 s to 5 min. */
+  retryAfterMs?: number;
+  timeLimitMs?: number;
+  /** How long last attempts wait while all workers fail. */
+  rideOutMs?: number;
+  /** Drains the worker: running jobs finish, and no new one starts. */
+  signal?: AbortSignal;
+  /** With false, the worker leaves SIGTERM and SIGINT to your program. */
+  handleSignals?: boolean;
+}
+
+/** The attempts of one call of `work`, by how they ended. `failed` includes those that parked their item. */
+export type WorkSummary = Record<"done" | "failed" | "givenBack" | "cancelled" | "lost", number>;

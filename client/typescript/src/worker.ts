@@ -1,0 +1,233 @@
+// The slots of a worker: how they claim, wait and stop.
+import { setMaxListeners } from "node:events";
+import { hostname } from "node:os";
+import { Attempt, CLAIM_HEADERS, type Granted, PARTING, type Slot } from "./attempt.js";
+import { matcher } from "./backlog.js";
+import { failure, hasCode, isLeaseLost, isTransient, isUnsupported } from "./errors.js";
+import { Journal, Reporter } from "./journal.js";
+import { Lease } from "./lease.js";
+import { countQueue } from "./queue.js";
+import { type Call, randomName, type Session } from "./session.js";
+import { backoff, every, now, pause, Turns } from "./time.js";
+import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
+
+const WAIT_MS = 600_000;
+const PRESENCE_MS = 10_000; // A third of the time for which a loop may be silent.
+const PASSED_OVER_MS = 2000; // The reason may go away sooner than the board expects.
+const DEFAULT_ATTEMPTS = 3;
+const SIGNALS = ["SIGTERM", "SIGINT"] as const;
+
+export class Worker {
+  readonly #id = randomName();
+  readonly #summary: WorkSummary = { done: 0, failed: 0, givenBack: 0, cancelled: 0, lost: 0 };
+  readonly #running = new Set<Attempt>();
+  readonly #drain = new AbortController();
+  readonly #draining = this.#drain.signal;
+  readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
+  readonly #waiting = new Turns(1); // A board allows only so many waits, so one idle slot waits for all.
+  readonly #reporter: Reporter;
+  #claim: Answer = {};
+  #error: unknown;
+  #counting = false;
+  #signalled = false;
+  #standing: { loop?: string; at: number; draining: boolean } = { at: now(), draining: false };
+
+  constructor(
+    private readonly session: Session,
+    private readonly pattern: string,
+    private readonly fn: (job: Job<never>) => unknown,
+    private readonly options: WorkOptions,
+  ) {
+    this.#reporter = new Reporter(session);
+    setMaxListeners(0, this.#draining);
+  }
+
+  async run(): Promise<WorkSummary> {
+    const { concurrency = 1, handleSignals = true, signal, ttlMs, timeLimitMs, retryAfterMs = 0 } = this.options;
+    if (!Number.isInteger(concurrency) || concurrency < 1) throw new RangeError("concurrency must be a whole number, 1 or more");
+    if (!Number.isInteger(retryAfterMs) || retryAfterMs < 0) throw new RangeError("retryAfterMs must be a whole number, 0 or more");
+    if (typeof this.fn !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
+    if (signal?.aborted) return this.#summary;
+    const drain = () => this.#drain.abort();
+    signal?.addEventListener("abort", drain);
+    if (handleSignals) for (const name of SIGNALS) process.on(name, this.#onSignal);
+
+    const over = new AbortController();
+    const call = { signal: over.signal };
+    const tasks = [
+      () => this.#noticeEndings(call),
+      () => this.#reporter.send(call),
+      () => this.#stayPresent(call),
+      () => this.#stopIfEmpty(),
+    ];
+    const chores = tasks.map((task) => every(1000, over.signal, () => task().catch(() => {}))); // Claims and renewals report the trouble.
+    try {
+      this.#claim = { next: this.pattern, ttl_ms: ttlMs, time_limit_ms: timeLimitMs, max_attempts: await this.#attemptLimit() };
+      this.#standing.loop = await this.#openLoop(this.#id, this.#untilDrained);
+      await Promise.all(Array.from({ length: concurrency }, (_, number) => this.#serve({ number, nonce: "" })));
+    } catch (error) {
+      this.#stop(error);
+    }
+    over.abort();
+    await Promise.all(chores);
+    await Promise.all([this.#reporter.flush(), this.#closeLoop(this.#standing)]);
+    signal?.removeEventListener("abort", drain);
+    for (const name of SIGNALS) process.off(name, this.#onSignal);
+    if (this.#error) throw this.#error;
+    return this.#summary;
+  }
+
+  #stop(error?: unknown): void {
+    if (error !== this.#draining.reason) this.#error ??= error;
+    this.#drain.abort();
+  }
+
+  readonly #onSignal = async (signal: NodeJS.Signals) => {
+    this.#stop();
+    if (!this.#signalled) {
+      this.#signalled = true;
+      if (this.#running.size)
+        this.session.warn("the worker stops when its running jobs have ended; a second signal gives their items back");
+      return;
+    }
+    await Promise.allSettled([...this.#running].map((attempt) => attempt.abandon()));
+    process.off(signal, this.#onSignal);
+    if (!process.listenerCount(signal)) process.kill(process.pid, signal); // A job may never return.
+  };
+
+  async #attemptLimit(): Promise<number> {
+    if (this.options.maxAttempts !== undefined) return this.options.maxAttempts;
+    const { namespaces } = await this.session.send("GET", "schema", this.#untilDrained);
+    const overlaps = (space: Answer) => matcher(space.pattern).test(this.pattern) || matcher(this.pattern).test(space.pattern);
+    // A lower limit of the item's own namespace still applies.
+    return Math.max(DEFAULT_ATTEMPTS, ...namespaces.filter(overlaps).map((space: Answer) => space.max_attempts ?? 0));
+  }
+
+  async #serve(slot: Slot): Promise<void> {
+    for (let failures = 0; !this.#draining.aborted; ) {
+      try {
+        let granted = await this.#acquire(slot);
+        while (granted && !this.#draining.aborted) granted = await this.#attempt(granted, slot);
+        failures = 0;
+      } catch (error) {
+        const loopEnded = hasCode(error, "loop_ended", "not_found") && error.details.loop;
+        const passes = isTransient(error) || hasCode(error, "limit_leases", "limit_board_bytes");
+        if (passes) this.session.warnSeldom("claim", `the worker continues after an error: ${error}`);
+        else if (!loopEnded && !isLeaseLost(error)) this.#stop(error);
+        await this.#closeLoop(slot);
+        await pause(backoff(failures++), this.#draining);
+      }
+    }
+    await this.#closeLoop(slot);
+  }
+
+  async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
+    const lease = new Lease(this.session, grant, this.#draining);
+    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot);
+    this.#running.add(attempt);
+    try {
+      await lease.start(askedAt);
+      if (this.#draining.aborted) return undefined;
+      const nextClaim = () => (this.#draining.aborted || attempt.wasAgent ? {} : this.#claim);
+      this.#summary[await attempt.run(this.fn, nextClaim, this.options.retryAfterMs)]++;
+      return attempt.next;
+    } finally {
+      this.#running.delete(attempt);
+      await attempt.close();
+      if (lease.cause === "time_limit") slot.overdue = grant.lease;
+      if ((attempt.wasAgent || lease.gaveUp) && !attempt.next) await this.#closeLoop(slot);
+    }
+  }
+
+  async #acquire(slot: Slot): Promise<Granted | undefined> {
+    let asked = await this.#ask(slot, 0);
+    const settled = () => asked.grant.lease || asked.grant.field === "left_to_other_slots";
+    const rest = () => pause(Math.min(asked.grant.retry_after_ms ?? 100, PASSED_OVER_MS), this.#draining);
+    if (!settled()) {
+      await this.#stopIfEmpty();
+      await this.#waiting.take(async () => {
+        for (asked = await this.#ask(slot, WAIT_MS); !settled(); asked = await this.#ask(slot, WAIT_MS)) await rest();
+      });
+    }
+    if (asked.grant.lease) return asked;
+    await rest(); // It rests without the turn, which a healthier slot needs.
+    return undefined;
+  }
+
+  async #ask(slot: Slot, waitMs: number): Promise<Granted> {
+    this.#draining.throwIfAborted();
+    // Only a wait is broken off. Another request could take effect after the loop was cleaned up.
+    const call = waitMs ? this.#untilDrained : { persists: () => !this.#draining.aborted };
+    if (!slot.loop) slot.nonce = `job-${randomName()}`;
+    slot.loop ??= await this.#openLoop(slot.nonce, { persists: () => !this.#draining.aborted }, slot.number);
+    const [askedAt, body] = [now(), { ...this.#claim, loop: slot.loop, wait_ms: waitMs }];
+    try {
+      return { askedAt, grant: await this.session.send("POST", "claims", { ...call, body, waitMs, headers: CLAIM_HEADERS }) };
+    } catch (error) {
+      if (!hasCode(error, "timeout", "not_ready", "held", "done", "cancelled")) throw error;
+      if (["backing_off", "riding_out"].includes(error.details.field)) {
+        this.session.warnSeldom("backing off", `${error.details.message}: check this machine and the services that its jobs call`);
+      }
+      return { askedAt, grant: error.details };
+    }
+  }
+
+  async #openLoop(nonce: string, call: Call, slot?: number): Promise<string> {
+    const { concurrency, rideOutMs, untilEmpty } = this.options;
+    const host = hostname().replace(/[^\w.-]/g, "-");
+    const where = { host: host.slice(0, 64), pid: process.pid, worker_id: this.#id, pattern: this.pattern, slot };
+    const policy = { slots: concurrency ?? 1, ride_out_ms: rideOutMs, until_empty: untilEmpty, draining: this.#draining.aborted };
+    const open = async (process: Answer) =>
+      (await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process } })).loop;
+    return open({ ...where, policy }).catch((error) => {
+      if (!isUnsupported(error)) throw error;
+      if (rideOutMs) this.session.warnSeldom("policy", "rideOutMs needs feature level 5, so an outage can park items: upgrade all nodes");
+      return open(where);
+    });
+  }
+
+  /** Closing ends a loop's waits and leases, but only a release refunds a grant whose job has not started. */
+  async #closeLoop(owner: Partial<Slot>): Promise<void> {
+    const { loop } = owner;
+    if (!loop) return;
+    owner.loop = undefined;
+    try {
+      for (const { lease } of (await this.session.send("GET", `loops/${loop}`, PARTING)).claims) {
+        if (lease && lease === owner.overdue) return; // The board is about to fail this attempt, which must count.
+        if (lease) await this.session.send("POST", `claims/${lease}/release`, { ...PARTING, body: { refund: true } });
+      }
+      await this.session.send("DELETE", `loops/${loop}`, PARTING);
+    } catch (error) {
+      if (isTransient(error)) this.session.warnSeldom("parting", `the worker could not sign off, so what it holds will expire: ${error}`);
+    }
+  }
+
+  /** The loop of a slot falls silent during a long job, or ends with it, so one more stands for the whole worker. */
+  async #stayPresent(call: Call): Promise<void> {
+    const draining = this.#draining.aborted;
+    if (now() - this.#standing.at < PRESENCE_MS && (draining === this.#standing.draining || !this.#running.size)) return;
+    this.#standing = { at: now(), draining, loop: await this.#openLoop(this.#id, call) };
+  }
+
+  /** Hears of a cancel between renewals, in one read for all jobs. */
+  async #noticeEndings(call: Call): Promise<void> {
+    const held = new Map([...this.#running].map(({ lease }) => [lease.grant.lease, lease]));
+    for (const handles = [...held.keys()]; handles.length; ) {
+      const body = { leases: handles.splice(0, 4096) };
+      const { ended } = await this.session.send("POST", "claims/ended", { ...call, body, idempotencyKey: "", urgentMs: 1000 });
+      for (const { lease, cause } of ended) held.get(lease)?.endedBy(cause);
+    }
+  }
+
+  async #stopIfEmpty(): Promise<void> {
+    if (!this.options.untilEmpty || this.#running.size || this.#counting) return;
+    this.#counting = true;
+    const call = { ...this.#untilDrained, headers: CLAIM_HEADERS };
+    const queue = await countQueue(this.session, this.pattern, 0, call).finally(() => (this.#counting = false));
+    if (queue.left > (queue.for_others ?? 0) || queue.open) return;
+    if (queue.feeders?.note) this.session.warn(`${this.pattern} is not complete: ${queue.feeders.note}`);
+    const message = `${this.pattern} has items that wait until you act: ${queue.counts.parked} parked and ${queue.stuck} blocked`;
+    const stuck = failure("stuck", message, `run \`raftboard why ${queue.parked[0]?.key}\``, { ...queue, summary: this.#summary });
+    this.#stop(queue.counts.parked || queue.stuck ? stuck : undefined);
+  }
+}

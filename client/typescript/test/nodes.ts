@@ -1,0 +1,110 @@
+// Real nodes, a fresh board for each test, and a relay that loses answers.
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { randomInt, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { existsSync, mkdtempSync } from "node:fs";
+import { createServer, request } from "node:http";
+import type { AddressInfo, Socket } from "node:net";
+import { resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { TestContext } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { promisify } from "node:util";
+import { type Board, type ConnectOptions, connect } from "raftboard";
+
+const binary = process.env.TEST_BINARY as string;
+export const execute = promisify(execFile);
+export const raftboard = async (...args: string[]) => (await execute(binary, ["--quiet", ...args])).stdout.trim();
+
+export async function until<T>(condition: () => T | Promise<T>): Promise<NonNullable<T>> {
+  for (const deadline = Date.now() + 60_000; Date.now() < deadline; await setTimeout(50)) {
+    const value = await condition();
+    if (value) return value;
+  }
+  throw new Error(`this never became true: ${condition}`);
+}
+
+const taken = new Set<number>();
+
+/** Stays below the ports that the system gives to outgoing connections. */
+export async function freeAddress(): Promise<string> {
+  const port = randomInt(20_000, 32_000);
+  const probe = createServer().listen(port, "127.0.0.1");
+  const free = await once(probe, "listening").catch(() => false);
+  await new Promise((closed) => probe.close(closed));
+  if (!free || taken.has(port)) return freeAddress();
+  taken.add(port);
+  return `127.0.0.1:${port}`;
+}
+
+export type Node = { url: string; grpc: string; dir: string; process: ChildProcess };
+
+/** The node ends with this process, when its standard input closes. */
+export async function startNode(name = "n0", secure: string[] = []): Promise<Node> {
+  const [http, grpc, raft, dir] = [await freeAddress(), await freeAddress(), await freeAddress(), resolve(mkdtempSync("node-"))];
+  const addresses = [`--http-addr=${http}`, `--grpc-addr=${grpc}`, `--raft-addr=${raft}`, "--admin-addr="];
+  const flags = secure.length ? secure : ["--auth=off", "--bootstrap-expect=1", `--join=${grpc}`];
+  const child = spawn(binary, ["demo-node", `--node-name=${name}`, `--data-dir=${dir}`, ...addresses, ...flags], {
+    stdio: ["pipe", "ignore", "ignore"],
+  });
+  child.unref();
+  (child.stdin as Socket).unref();
+  if (secure.length) await until(() => existsSync(`${dir}/access.json`));
+  return { url: `${secure.length ? "https" : "http"}://${http}`, grpc, dir, process: child };
+}
+
+export async function freshBoard(node: Node, ...settings: string[]) {
+  const warnings: string[] = [];
+  const name = `test-${randomUUID().slice(0, 8)}`;
+  const options: ConnectOptions = { url: node.url, board: name, timeoutMs: 60_000, warn: (text) => warnings.push(text) };
+  const board = await connect(options);
+  await board.request("POST", "/v1/boards", { body: { board: name } });
+  const command = (...args: string[]) => raftboard(...args, `--endpoints=${node.grpc}`, `--board=${name}`);
+  if (settings.length) await command("board", "settings", ...settings);
+  return { board, options, warnings, command, env: { RAFTBOARD_URL: node.url, RAFTBOARD_BOARD: name } };
+}
+
+export async function resultsOf(board: Board, waitMs?: number) {
+  const rows = [];
+  for await (const row of board.results("claims/*", { waitMs })) rows.push(row);
+  return rows;
+}
+
+export const stateOf = async (board: Board, key: string) => (await board.request("GET", `keys/${key}`)).lease;
+
+/** `fate` gets the last part of each request's path, and how often that has come. */
+export async function startRelay(
+  t: TestContext,
+  node: Node,
+  fate: (route: string, nth: number) => "refuse" | "lose" | "hang" | "damage" | false,
+) {
+  const seen: Record<string, number> = {};
+  const server = createServer((from, to) => {
+    const route = from.url?.split("?")[0]?.split("/").at(-1) ?? "";
+    seen[route] = (seen[route] ?? 0) + 1;
+    const fault = fate(route, seen[route]);
+    if (fault === "refuse") return void to.writeHead(502).end();
+    const onward = request(node.url + from.url, { method: from.method, headers: from.headers }, (answer) => {
+      if (fault === "damage") answer.on("data", (chunk: Buffer) => chunk.reverse());
+      if (fault === "lose") to.destroy();
+      else if (fault !== "hang") answer.pipe(to.writeHead(answer.statusCode ?? 502, answer.headers));
+    });
+    from.pipe(onward).on("error", () => to.destroy());
+    to.on("close", () => onward.destroy());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, seen };
+}
+
+/** Runs a program that has `board`. `said` and `warned` return its next line. */
+export function startProgram(t: TestContext, env: NodeJS.ProcessEnv, code: string) {
+  const source = `import { connect } from "raftboard"; import { once } from "node:events"; const board = await connect(); ${code}`;
+  const child = spawn(process.execPath, ["--input-type=module", "-e", source], { env: { ...process.env, ...env } });
+  t.after(() => child.kill("SIGKILL"));
+  const reader = (stream: NodeJS.ReadableStream) => {
+    const lines = createInterface(stream)[Symbol.asyncIterator]();
+    return async (): Promise<string> => (await lines.next()).value;
+  };
+  return { child, exit: once(child, "exit"), said: reader(child.stdout), warned: reader(child.stderr) };
+}

@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# Checks and packs client/typescript, on the oldest Node.js that it supports.
+#   tools/typescript.sh lint              Biome, and strict TypeScript on the package, its tests and the examples of its page
+#   tools/typescript.sh fix               format the sources
+#   tools/typescript.sh test [PATTERN]    test the packed package against real nodes
+#   tools/typescript.sh pack DIR          leave the tarball of npm pack in DIR
+#   tools/typescript.sh bench [ITEMS]     compare the worker's speed with Python's
+# It runs $RAFTBOARD_BIN, or builds the program if that is not set.
+set -euo pipefail
+caller=$PWD
+cd "$(dirname "$0")/.."
+. tools/common.sh
+[[ $(node --version 2>/dev/null) == v20.* ]] || conda_tools node nodejs=20.20.2
+npm_tools typescript client/typescript
+root=$PWD
+
+# Node looks for packages above the script, and they must stay out of the repository.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cp -r client/typescript/{src,test,*.json} "$work"
+ln -s "$node_modules" "$work/node_modules"
+cd "$work"
+
+pack() { npm pack --loglevel error --pack-destination "$1"; }
+
+# Each block of the page becomes a program. Those without an import of the package get its first two lines.
+compile_tests() {
+  awk '/^```ts$/ { file = "test/page" ++n ".ts"; getline
+         if (!/"raftboard"/) print "import { connect } from \"raftboard\";\nconst board = await connect();" >file }
+       /^```$/ { file = "" } file { print >file }' "$root/docs/typescript.md"
+  tsc -p test
+}
+
+# The tests run in a project of their own, which has installed the tarball.
+prepare() {
+  local binary
+  binary=$(cd "$root" && realpath "${RAFTBOARD_BIN:-$work/raftboard}")
+  [ -n "${RAFTBOARD_BIN:-}" ] || go build -C "$root" -o "$binary" ./cmd/raftboard
+  unset "${!RAFTBOARD_@}"
+  export TEST_BINARY=$binary TEST_ROOT=$root RAFTBOARD_CONFIG_DIR=$work/config
+  pack "$work"
+  compile_tests
+  cd built
+  echo '{"type":"module"}' >package.json
+  npm install --offline --no-audit --no-fund --loglevel error ../raftboard-*.tgz
+}
+
+case ${1:-} in
+lint)
+  biome ci --error-on-warnings --colors=off
+  tsc
+  compile_tests
+  ;;
+fix)
+  biome check --write --linter-enabled=false
+  cp -r src test "$root/client/typescript"
+  ;;
+test)
+  prepare
+  timeout 600 node --test --test-reporter=spec --test-name-pattern="${2:-.}" board.test.js worker.test.js cluster.test.js
+  ;;
+pack)
+  target=$(cd "$caller" && mkdir -p "${2:?give the directory for the tarball}" && realpath "$2")
+  pack "$target"
+  ;;
+bench)
+  prepare
+  TEST_PYTHON=$(python_tools && command -v python) node bench.js "${2:-5000}"
+  ;;
+*)
+  echo "usage: tools/typescript.sh lint | fix | test [PATTERN] | pack DIR | bench [ITEMS]" >&2
+  exit 2
+  ;;
+esac
