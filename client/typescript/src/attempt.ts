@@ -9,11 +9,11 @@ import { fetchInputs } from "./files.js";
 import type { Journal } from "./journal.js";
 import { decode, encode } from "./json.js";
 import type { Lease } from "./lease.js";
+import { PARTING } from "./session.js";
 import { now } from "./time.js";
 import type { Answer, Job, Stored, WorkSummary } from "./types.js";
 
 const FILES_DELAY_MS = 10_000;
-export const PARTING = { timeoutMs: 3000, persists: () => false };
 
 type Ending = keyof WorkSummary;
 const BY_CAUSE: Record<string, Ending> = {
@@ -159,6 +159,7 @@ export class Attempt {
       return "givenBack";
     } catch (refusal) {
       if (!lease.loss && !isTransient(refusal)) throw refusal;
+      if (refusal !== cause) lease.session.warn(`the board has not heard how that attempt at ${key} ended: ${refusal}`);
       return BY_CAUSE[lease.cause] ?? "lost";
     }
   }

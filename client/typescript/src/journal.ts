@@ -1,7 +1,7 @@
 // The logs, progress and counts of attempts. The board takes output by its offset and counts as totals, so any report may be sent twice.
 import { isTransient } from "./errors.js";
 import { masked, secretsIn } from "./masking.js";
-import type { Call, Session } from "./session.js";
+import { type Call, PARTING, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -122,7 +122,7 @@ export class Reporter {
   async flush(): Promise<void> {
     const deadline = now() + ([...this.due].some((journal) => journal.counts.size) ? LAST_COUNTS_MS : 0);
     while (this.due.size) {
-      if (await this.send({ persists: () => now() < deadline })) continue;
+      if (await this.send({ ...PARTING, persists: () => now() < deadline })) continue;
       return this.session.warn("the last logs and counts of some attempts have not reached the board, so its sums may lack them");
     }
   }

@@ -1,7 +1,7 @@
 // One lease, which is renewed until it ends.
 import { setMaxListeners } from "node:events";
 import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError } from "./errors.js";
-import type { Call, Session } from "./session.js";
+import { type Call, PARTING, type Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -92,7 +92,10 @@ export class Lease {
     const persists = () => !this.loss && !this.gaveUp && (!this.draining.aborted || now() < began + this.grant.ttl_ms);
     for (let failures = 0; ; failures++) {
       try {
-        return await this.session.send(method, `claims/${this.grant.lease}/${route}`, { persists, ...call });
+        return await this.session.send(method, `claims/${this.grant.lease}/${route}`, {
+          ...(this.gaveUp ? PARTING : { persists }),
+          ...call,
+        });
       } catch (error) {
         if (isLeaseLost(error)) this.lose(error);
         this.gaveUp ||= !persists();

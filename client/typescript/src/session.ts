@@ -32,6 +32,9 @@ interface Lane {
   unanswered?: boolean;
 }
 
+/** For a clean-up, which must not hold up a worker that stops. */
+export const PARTING: Call = { timeoutMs: 3000, persists: () => false };
+
 export const randomName = () => randomBytes(12).toString("hex");
 
 export class Session {

@@ -1,13 +1,13 @@
 // The slots of a worker: how they claim, wait and stop.
 import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
-import { Attempt, CLAIM_HEADERS, type Granted, PARTING, type Slot } from "./attempt.js";
+import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
 import { matcher } from "./backlog.js";
 import { failure, hasCode, isLeaseLost, isTransient, isUnsupported } from "./errors.js";
 import { Journal, Reporter } from "./journal.js";
 import { Lease } from "./lease.js";
 import { countQueue } from "./queue.js";
-import { type Call, randomName, type Session } from "./session.js";
+import { type Call, PARTING, randomName, type Session } from "./session.js";
 import { backoff, every, now, pause, Turns } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 
@@ -112,7 +112,7 @@ export class Worker {
       } catch (error) {
         const loopEnded = hasCode(error, "loop_ended", "not_found") && error.details.loop;
         const passes = isTransient(error) || hasCode(error, "limit_leases", "limit_board_bytes");
-        if (passes) this.session.warnSeldom("claim", `the worker continues after an error: ${error}`);
+        if (passes) this.session.warnSeldom("claim", `the worker could not claim: ${error}`);
         else if (!loopEnded && !isLeaseLost(error)) this.#stop(error);
         await this.#closeLoop(slot);
         await pause(backoff(failures++), this.#draining);

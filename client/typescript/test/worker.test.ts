@@ -214,7 +214,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
       await call("bb_append", { key: "facts/x", summary: "a finding", content: `found by ${job.input}` });
       texts.push(await call("bb_lock", { paths: ["x.go"] }));
       await until(() => texts.length >= 2);
-      return `${await call("bb_inbox", {})} ${await call("bb_view", {})}`.match(/(hello|found by) \w/g);
+      return `${await call("bb_inbox", {})} ${await call("bb_view", { patterns: ["facts/*"] })}`.match(/(hello|found by) \w/g);
     };
     await board.work("claims/*", job, { ...quickly, concurrency: 2 });
     assert.equal(texts.filter((text) => /until your claim/.test(text)).length, 1, texts.join("\n"));
