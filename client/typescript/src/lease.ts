@@ -97,7 +97,7 @@ export class Lease {
           ...call,
         });
       } catch (error) {
-        if (isLeaseLost(error)) this.lose(error);
+        if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
         this.gaveUp ||= !persists();
         if (!hasCode(error, "limit_board_bytes") || !persists()) throw error;
         this.session.warnSeldom("room", `${this.grant.key} waits for room: ${error.message}`);

@@ -58,13 +58,16 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     let runs = 0;
     const relay = await startRelay(t, node, (route) => route === "heartbeat" && runs === 1 && "lose");
     const job = async (job: Job) => {
-      if (++runs > 1) return job.attempt;
-      await aborted(job);
-      runs++;
-      throw job.signal.reason;
+      if (++runs > 1) return [job.attempt, await job.step("paid", () => 0)];
+      await job.step("paid", async () => (await aborted(job)) && runs++);
+      return job.step("too late", () => "ran");
     };
-    await (await connect({ ...options, url: relay.url })).work("claims/*", job, { ...quickly, ttlMs: 3000, maxAttempts: 1 });
-    assert.equal((await resultsOf(board))[0]?.result, 1);
+    const { givenBack } = await (await connect({ ...options, url: relay.url })).work("claims/*", job, {
+      ...quickly,
+      ttlMs: 3000,
+      maxAttempts: 1,
+    });
+    assert.deepEqual([givenBack, (await resultsOf(board))[0]?.result], [1, [1, 1]]);
   });
 
   test("renewals keep a job beyond its ttl, until its time limit fails the attempt", async () => {
