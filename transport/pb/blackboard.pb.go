@@ -31,6 +31,7 @@ type FindQuery struct {
 	Pattern       string                 `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"` // only these keys, and so no messages or files; "" and "**" are everything
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`    // 10, at most 1000
 	Offset        uint32                 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`  // skip so many of the best hits
+	Member        string                 `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`   // rank only this member of values that are JSON objects, and no keys or labels
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -91,6 +92,13 @@ func (x *FindQuery) GetOffset() uint32 {
 		return x.Offset
 	}
 	return 0
+}
+
+func (x *FindQuery) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
 }
 
 type FindAnswer struct {
@@ -463,12 +471,13 @@ var File_transport_pb_blackboard_proto protoreflect.FileDescriptor
 
 const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\n" +
-	"\x1dtransport/pb/blackboard.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\"g\n" +
+	"\x1dtransport/pb/blackboard.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\"\x7f\n" +
 	"\tFindQuery\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
-	"\x06offset\x18\x04 \x01(\rR\x06offset\"\x9e\x01\n" +
+	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
+	"\x06member\x18\x05 \x01(\tR\x06member\"\x9e\x01\n" +
 	"\n" +
 	"FindAnswer\x12%\n" +
 	"\x04hits\x18\x01 \x03(\v2\x11.raftboard.v1.HitR\x04hits\x12\x14\n" +

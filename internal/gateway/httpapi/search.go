@@ -11,13 +11,16 @@ func searchRoutes() group {
 	return group{name: "search", about: "Finding keys and items, and watching their numbers.", routes: []route{
 		{method: "GET", path: onBoard + "/find", id: "find", summary: "Rank entries, inputs, results, messages and files by some words",
 			handler: handle(findHits), answer: "rev:int hits:[Hit] total:int searched:int left_out:[string] unmatched?:[string]"},
+		{method: "GET", path: onBoard + "/select", id: "selectValues", summary: "Filter and sort values by their members, and return one page",
+			handler: handle(selectValues), answer: "rev:int keys:[Selected] total:int"},
 		{method: "GET", path: onBoard + "/search", id: "search", summary: "Find keys and items by text, status or holder",
 			handler: handle(search), answer: "rev:int matches:[Match] total?:int next?"},
 		{method: "GET", path: onBoard + "/counts", id: "getCounts", summary: "Count the items of each queue, in constant time",
 			handler: handle(getCounts), answer: "rev:int incarnation time:time closed:bool bytes:int max_bytes:int completes:int without:[string] queues:[Counts]"},
 	}, shapes: shapes{
-		"Hit":   "ref kind key author time:time score:number snippet bytes:int truncated?:bool summary? source? superseded?:bool ...Mark",
-		"Match": "key version?:int author? time?:time summary? claim?:Claim stalled?:bool input?:Preview result?:Preview error?:Preview value?:Preview",
+		"Hit":      "ref kind key author time:time score:number snippet bytes:int truncated?:bool summary? source? superseded?:bool ...Mark",
+		"Selected": "...Entry ...Mark score?:number",
+		"Match":    "key version?:int author? time?:time summary? claim?:Claim stalled?:bool input?:Preview result?:Preview error?:Preview value?:Preview",
 	}}
 }
 
@@ -25,10 +28,11 @@ func findHits(q *request, in *struct {
 	reading
 	Text    string `query:"text" required:"true" doc:"Plain words, of which any may match. At most 4,096 bytes."`
 	Pattern string `query:"pattern" doc:"Only these keys, and so no messages or files."`
+	Member  string `query:"member" doc:"Rank only this member of values that are objects."`
 	Limit   uint32 `query:"limit" doc:"The default is 10, and the most 1,000."`
 	Offset  uint32 `query:"offset" doc:"Skip so many of the best hits."`
 }) (jsonform.Object, error) {
-	found, read, err := q.board.Find(q.ctx, &wirepb.FindQuery{Text: in.Text, Pattern: in.Pattern, Limit: in.Limit, Offset: in.Offset}, q.readOptions(in.reading))
+	found, read, err := q.board.Find(q.ctx, &wirepb.FindQuery{Text: in.Text, Pattern: in.Pattern, Member: in.Member, Limit: in.Limit, Offset: in.Offset}, q.readOptions(in.reading))
 	return jsonform.Hits(read.Rev, found), err
 }
 

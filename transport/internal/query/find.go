@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"runtime"
@@ -62,6 +63,7 @@ func SearchTooSlow() *boardpb.Result {
 type scan struct {
 	*rank.Ranking
 	ctx     context.Context
+	member  string // if set, the only part of a value that counts
 	decoder rank.Decoder
 	buffer  []byte
 	spent   int
@@ -86,6 +88,11 @@ func (s *scan) spend(bytes int) bool {
 
 // text is what a record says. It holds until the scan's next call.
 func (s *scan) text(r record) []byte {
+	if s.member != "" {
+		var members map[string]json.RawMessage
+		_ = json.Unmarshal(r.entry.GetValue(), &members) // what is no object has no members
+		return s.decoder.Text(members[s.member])
+	}
 	if r.entry != nil {
 		return s.decoder.Text(r.entry.Value)
 	}
@@ -95,6 +102,10 @@ func (s *scan) text(r record) []byte {
 
 // read leaves out the first segment of a key, or "which findings mention x" would match every finding.
 func (s *scan) read(r record) bool {
+	if s.member != "" {
+		s.Read(s.text(r))
+		return s.spend(len(r.entry.GetValue()))
+	}
 	key := r.entry.GetKey()
 	s.buffer = s.buffer[:0]
 	for _, label := range [...]string{key[strings.IndexByte(key, '/')+1:], r.entry.GetSummary(), r.entry.GetSource(), r.file.GetPath()} {
@@ -158,6 +169,7 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 		return refused
 	}
 	all, s := &records{b: b, pattern: pattern}, newScan(ctx, q.Text)
+	s.member = q.Member
 	beyondScope := board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{pattern.String()}, Whole: all.isEverything()})
 	if !b.Scope().Overlaps(pattern) {
 		return beyondScope

@@ -16,6 +16,7 @@ from ._session import Request, get
 from ._values import from_json
 
 NAMES_PER_READ = 8  # A proxy may refuse a URL of more than 8 KB.
+GRAPH_PREFIX = "__langgraph__/"
 
 
 async def read(hold: Hold, names: Sequence[str] | None = None, **query: object) -> list[Object]:
@@ -87,6 +88,8 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
     """This alone runs in the caller's thread, as the user's function must."""
     if not callable(function):
         raise TypeError(f"a step takes a function, not its result: write step({name!r}, lambda: ...)")
+    if str(name).startswith(GRAPH_PREFIX):
+        raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
     if rows := await run(read(hold, [name])):
         try:
             return from_json(returns, rows[0]["value"])

@@ -1,11 +1,12 @@
-"""A LangGraph store on a board. This module alone needs the langgraph package."""
+"""A LangGraph store and checkpointer on a board. They alone need the langgraph package."""
 
 import hashlib
 import operator
 import re
 import warnings
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
+from functools import cache
 from typing import Any
 
 from langgraph.store.base import (
@@ -13,7 +14,6 @@ from langgraph.store.base import (
     GetOp,
     Item,
     ListNamespacesOp,
-    MatchCondition,
     Op,
     PutOp,
     Result,
@@ -23,15 +23,23 @@ from langgraph.store.base import (
 
 from . import AsyncBoard, Board, Entry, Error, NotFound
 from ._engine import BlockingRunner, Runner, drive, log
+from ._errors import is_unknown_to_node, needs_new_node, unless_node_lacks
+from ._graph_saver import RaftboardSaver
+from ._graph_storage import checked_prefix
 from ._records import Object, encode
-from ._search import MAX_HITS, MAX_QUERY_BYTES
+from ._search import MAX_HITS, MAX_QUERY_BYTES, Hits
+from ._session import Request
 
-__all__ = ["LostUpdate", "RaftboardStore"]
+__all__ = ["LostUpdate", "RaftboardSaver", "RaftboardStore"]
 
 # A board's key has at most 8 segments and 256 bytes, so deeper labels go only into the hash.
 _LABELS_IN_KEY = 4
 _PLAIN_LABEL = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,35}")
 _ORDERINGS = {"$gt": operator.gt, "$gte": operator.ge, "$lt": operator.lt, "$lte": operator.le}
+_FEW_HITS = 10  # So many are quick to fetch one by one.
+_MAX_FILTER_BYTES = 8192
+_warn_once = cache(log.warning)
+_Page = list[tuple[Entry, float | None]]
 
 
 class LostUpdate(Error):
@@ -44,8 +52,8 @@ class RaftboardStore(BaseStore):
     The last write wins. With `strict`, a put or delete instead raises LostUpdate if the item has
     changed since this store object last read or wrote it.
 
-    `search(query=...)` ranks whole items by their words, so it ignores `index`. Items that match no word
-    come last. `search` reads every item below its prefix, and `list_namespaces` the whole store.
+    `search(query=...)` ranks whole values by their words, so it ignores `index`. Items that match no word
+    come last. A name in a `filter` is a field or, if the item has no such field, a path like "user.level".
     A batch is not atomic, and `ttl` is not supported.
 
     Unlike InMemoryStore, this store keeps `created_at` across updates, sorts unranked results by namespace
@@ -53,11 +61,9 @@ class RaftboardStore(BaseStore):
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str = "store", strict: bool = False) -> None:
-        if len(prefix) > 48 or not re.fullmatch(r"[\w.-]+(/[\w.-]+){0,2}", prefix, re.ASCII):
-            raise ValueError("prefix must be a key of at most 3 segments and 48 characters")
         self._blocking = AsyncBoard._sharing(board, BlockingRunner())
         self._async = AsyncBoard._sharing(board, Runner())
-        self._prefix, self._strict = prefix, strict
+        self._prefix, self._strict = checked_prefix(prefix), strict
         self._seen: dict[str, int] = {}
 
     def setup(self) -> None:
@@ -103,48 +109,42 @@ class RaftboardStore(BaseStore):
             self._saw(key, entry.version if entry else 0)
             return Item(**_value_of(entry)) if entry else None
         if isinstance(op, SearchOp):
-            return await self._search(board, op)
+            found = await self._search(board, op)
+            for entry, _ in found:
+                self._saw(entry.key, entry.version)
+            return [SearchItem(**_value_of(entry), score=score) for entry, score in found]
         if isinstance(op, ListNamespacesOp):
-            names = {tuple(entry.value["namespace"]) for entry in await self._below(board, ())}
-            names = {name[: op.max_depth] for name in names if all(_fits(name, c) for c in op.match_conditions or ())}
+            where = [_labels(each.path, each.match_type, wildcard="*") for each in op.match_conditions or ()]
+            order = ["namespace"] if op.max_depth is None else [f"namespace.{n}" for n in range(op.max_depth)]
+            pattern = f"{self._prefix}/**"
+            if (page := await _select(board, op, pattern, where, order=order, distinct=True)) is not None:
+                return [tuple(entry.value["namespace"][: op.max_depth]) for entry, _ in page]
+            names = {tuple(entry.value["namespace"][: op.max_depth]) for entry in await _scan(board, pattern, where)}
             return sorted(names)[op.offset : op.offset + op.limit]
         return None
 
-    async def _search(self, board: AsyncBoard, op: SearchOp) -> list[SearchItem]:
+    async def _search(self, board: AsyncBoard, op: SearchOp) -> _Page:
         """A query orders the items and removes none, as in a store with embeddings."""
-        entries = await self._below(board, op.namespace_prefix)
-        entries.sort(key=lambda entry: (entry.value["namespace"], entry.value["created_at"]))
-        found = {entry.key: entry for entry in entries if _has(entry.value["value"], op.filter or {})}
-        scores = await self._scores(board, op, found)
-        order = [*scores, *(key for key in found if key not in scores)]
-        page = [found[key] for key in order[op.offset : op.offset + op.limit]]
-        for entry in page:
-            self._saw(entry.key, entry.version)
-        return [SearchItem(**_value_of(entry), score=scores.get(entry.key)) for entry in page]
-
-    async def _scores(self, board: AsyncBoard, op: SearchOp, keys: Collection[str]) -> dict[str, float]:
-        """Score enough of the keys to fill the page, the best first. The filter may have removed any of the hits."""
         text, pattern = _searchable(op.query or ""), f"{self._folder(op.namespace_prefix)}/**"
+        if text and not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY and 0 < op.limit <= _FEW_HITS:
+            hits = await _hits(board, text, pattern, op.limit, op.offset)
+            best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
+            if len(best) == op.limit:  # The node need not sort the other items, and they do not count as read.
+                return best
+            text = "" if hits is None else text
+        fields = {f"value.{path}": wanted for path, wanted in (op.filter or {}).items()}
+        where = [_labels(op.namespace_prefix, "prefix"), fields]
+        page = await _select(board, op, pattern, where, order=["namespace", "created_at"], text=text, member="value")
+        if page is not None:
+            return page
+        found = {entry.key: entry for entry in await _scan(board, pattern, where)}
         scores: dict[str, float] = {}
-        offset = 0
-        while text and len(scores) < min(op.offset + op.limit, len(keys)):
-            try:
-                hits = await board.search(text, pattern=pattern, limit=MAX_HITS, offset=offset)
-            except Error as error:
-                if error.code != "not_active":
-                    raise
-                # BaseStore says that a store which cannot rank ignores the query.
-                warnings.warn(f"RaftboardStore ignores query, because the node cannot rank: {error.hint}", stacklevel=1)
-                return {}
-            scores |= {hit.key: hit.score for hit in hits if hit.key in keys}
+        offset, needed = 0, min(op.offset + op.limit, len(found))
+        while text and len(scores) < needed and (hits := await _hits(board, text, pattern, MAX_HITS, offset)):
+            scores |= {hit.key: hit.score for hit in hits if hit.key in found}
             offset += MAX_HITS
-            if offset >= hits.total:
-                break
-        return scores
-
-    async def _below(self, board: AsyncBoard, prefix: tuple[str, ...]) -> list[Entry]:
-        entries = board.entries(f"{self._folder(prefix)}/**")
-        return [entry async for entry in entries if entry.value["namespace"][: len(prefix)] == list(prefix)]
+        order = [*scores, *(key for key in found if key not in scores)]
+        return [(found[key], scores.get(key)) for key in order[op.offset : op.offset + op.limit]]
 
     async def _put(self, board: AsyncBoard, key: str, op: PutOp, seen: int) -> None:
         refused = None
@@ -183,6 +183,49 @@ class RaftboardStore(BaseStore):
         return f"{self._folder(namespace)}/{readable}.{_hash([namespace, key])}"
 
 
+async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits | None:
+    query: Object = {"pattern": pattern, "limit": limit, "offset": offset}
+    try:
+        with needs_new_node("0.4.0", "ranked search"), unless_node_lacks("member"):
+            request = Request("GET", "find", query=query | {"text": text, "member": "value"}, wait=board._search_wait)
+            return Hits.parse(await board._send(request))
+        return await board.search(text, **query)
+    except Error as error:
+        if error.code != "not_active":
+            raise
+        # BaseStore says that a store which cannot rank ignores the query.
+        warnings.warn(f"RaftboardStore ignores query, because the node cannot rank: {error.hint}", stacklevel=1)
+        return None
+
+
+async def _select(
+    board: AsyncBoard, op: SearchOp | ListNamespacesOp, pattern: str, where: list[Object], **query: Any
+) -> _Page | None:
+    """Let the node choose the page. None means that it cannot, so the caller must."""
+    page: _Page = []
+    try:
+        if len(encode(where)) > _MAX_FILTER_BYTES:
+            raise ValueError("the filter is too long for a URL")
+        query |= {"pattern": pattern, "where": [encode(condition).decode() for condition in where]}
+        while len(page) < op.limit:
+            query |= {"offset": op.offset + len(page), "limit": min(op.limit - len(page), MAX_HITS)}
+            answer = await board._send(Request("GET", "select", query=query, wait=board._search_wait))
+            page += [(Entry.parse(row), row.get("score")) for row in answer["keys"]]
+            if op.offset + len(page) >= answer["total"]:
+                break
+    except (Error, TypeError, ValueError) as error:
+        if isinstance(error, Error) and not is_unknown_to_node(error) and error.json.get("field") not in query:
+            raise
+        _warn_once("RaftboardStore downloads every item: a node of 0.5.0 can apply a filter of up to 8 KiB of JSON")
+        return None
+    return page
+
+
+async def _scan(board: AsyncBoard, pattern: str, where: list[Object]) -> list[Entry]:
+    entries = [entry async for entry in board.entries(pattern) if all(_has(entry.value, each) for each in where)]
+    return sorted(entries, key=lambda entry: (entry.value["namespace"], entry.value["created_at"]))
+
+
 def _hash(value: Any) -> str:
     return hashlib.sha256(encode(value)).hexdigest()[:32]
 
@@ -209,14 +252,23 @@ def _check_supported(op: Op) -> None:
         raise NotImplementedError("RaftboardStore does not expire items: leave out ttl, and delete them")
 
 
-def _fits(namespace: tuple[str, ...], condition: MatchCondition) -> bool:
-    step = {"prefix": 1, "suffix": -1}[condition.match_type]
-    pairs = zip(namespace[::step], condition.path[::step], strict=False)
-    return len(namespace) >= len(condition.path) and all(wanted in ("*", label) for label, wanted in pairs)
+def _labels(path: Sequence[str], end: str, wildcard: str | None = None) -> Object:
+    """Make the condition that a namespace has these labels at one end."""
+    places = enumerate(path, {"prefix": 0, "suffix": -len(path)}[end])
+    return {f"namespace.{n}": {"$ne": None} if label == wildcard else label for n, label in places}
 
 
 def _has(value: Any, members: Object) -> bool:
-    return all(isinstance(value, dict) and _matches(value.get(name), wanted) for name, wanted in members.items())
+    return all(isinstance(value, dict) and _matches(_at(value, path), wanted) for path, wanted in members.items())
+
+
+def _at(value: Any, path: str) -> Any:
+    if isinstance(value, list):
+        value = {str(n): value[n] for n in range(-len(value), len(value))}
+    if not isinstance(value, dict):
+        return None
+    name, dot, rest = path.partition(".")
+    return _at(value.get(name), rest) if dot and path not in value else value.get(path)
 
 
 def _matches(value: Any, wanted: Any) -> bool:

@@ -1,0 +1,191 @@
+"""Keeps JSON records of any size, which share their large parts. The coroutines run on the engine.
+
+A record is records/THREAD/..., and names chunks in chunks/THREAD/. A chunk never changes, and its name is never
+used again. A writer reuses one only in a commit that checks that some record with that chunk is still there.
+So once no record names a chunk, none ever will, and it can be deleted beside a running graph. Chunks that go
+ahead of their record are covered by an empty one, BATCH.TIME, whose deletion makes the writer start again.
+"""
+
+import asyncio
+import hashlib
+import math
+import secrets
+import time
+from collections import OrderedDict
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+from weakref import WeakValueDictionary
+
+from ._engine import T, in_thread
+from ._errors import Error
+from ._graph_storage import Changed, Keys, Row, Steps
+from ._records import Object, encode
+
+COMMIT_NAMES, COMMIT_BYTES = 60, 900_000  # A txn takes 64 operations, 64 guards and 1 MiB.
+INLINE_BYTES, CHUNK_BYTES = 2048, 16_384  # A growing list writes its last chunk again, so chunks are small.
+MIN_VALUE_LIMIT = 512
+KNOWN_CHUNKS = 50_000
+TRIES = 20
+UPLOAD_TIME = 3600  # After this, pruning takes an upload for abandoned.
+
+_locks: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
+
+
+def digest(value: Any) -> str:
+    return hashlib.sha256(encode(value)).hexdigest()[:32]
+
+
+async def retried(work: Callable[[], Awaitable[T]]) -> T:
+    for _ in range(TRIES):
+        with suppress(Changed):
+            return await work()
+    return await work()
+
+
+@dataclass
+class Memory:
+    """`chunks` leads from a place, a thread and a digest to that chunk, and to a record that names it."""
+
+    value_limit: int = 8 * CHUNK_BYTES
+    chunks: OrderedDict[tuple[int, str, str], tuple[str, Row]] = field(default_factory=OrderedDict)
+
+
+class Records:
+    """The records of one thread, for the time of one call."""
+
+    def __init__(self, place: Keys | Steps, thread: str, memory: Memory) -> None:
+        self.place, self.folder, self._chunks, self._memory = place, f"records/{thread}", f"chunks/{thread}", memory
+        self._scope = hash(place), thread
+        self._fetched: dict[str, tuple[Any, str]] = {}
+        self._readers = asyncio.Semaphore(32)  # Thousands of reads at once would run out of time in the queue.
+
+    @property
+    def lock(self) -> asyncio.Lock:
+        """Writers take turns, because LangGraph stores a node's output and the state that holds it at once."""
+        return _locks.setdefault((self.place, self.folder), asyncio.Lock())
+
+    async def load(self, row: Row, member: str) -> Any:
+        async def fetch(chunk: str) -> Any:
+            if chunk not in self._fetched:
+                async with self._readers:
+                    value = (await self.place.read(f"{self._chunks}/{chunk}")).value
+                if value is None:
+                    message = f"{row.name} has lost its chunk {chunk}"
+                    raise Changed.make("not_found", message, "remove the thread with delete_thread")
+                self._fetched[chunk] = value, digest(value)
+            self._remember(self._fetched[chunk][1], chunk, row)
+            return await unfold(self._fetched[chunk][0])
+
+        async def unfold(tree: Any) -> Any:
+            if b'"$chunks":' not in encode(tree) or isinstance(tree, str):
+                return tree
+            if isinstance(tree, list):
+                return await asyncio.gather(*map(unfold, tree))
+            if "$chunks" not in tree:
+                return dict(zip(tree, await unfold(list(tree.values())), strict=True))
+            parts = await asyncio.gather(*map(fetch, await unfold(tree["$chunks"])))
+            if isinstance(parts[0], str):
+                return parts[0] + "".join(part[tree["overlap"] :] for part in parts[1:])
+            if isinstance(parts[0], dict):
+                return {key: value for part in parts for key, value in part.items()}
+            return [each for part in parts for each in part]
+
+        return await unfold(row.value[member])
+
+    async def store(self, name: str, record: Object, versions: dict[str, int]) -> None:
+        """Store a record if `versions` hold. After Changed, the next try relies on none of the same chunks."""
+        versions, used, new = dict(versions), dict[str, str](), dict[str, Any]()
+        batch = secrets.token_hex(10)
+
+        def keep(part: Any) -> str:
+            if (key := digest(part)) not in used:
+                known = self._memory.chunks.get((*self._scope, key))
+                fits = known and (known[1].name in versions or len(versions) < COMMIT_NAMES)
+                if known and fits and versions.setdefault(known[1].name, known[1].version) == known[1].version:
+                    used[key] = known[0]
+                else:
+                    used[key] = f"{batch}.{len(new)}"
+                    new[f"{self._chunks}/{used[key]}"] = part
+            return used[key]
+
+        limit = self._memory.value_limit
+        folded = await in_thread(lambda: {key: _fold(tree, limit, keep) for key, tree in record.items()})
+        *ahead, last = map(dict, await in_thread(lambda: list(_groups(new.items(), COMMIT_BYTES, COMMIT_NAMES))))
+        try:
+            if ahead:
+                upload = f"{self.folder}/{batch}.{int(time.time())}"
+                versions[upload], last[upload] = await self.place.commit({upload: {}} | ahead.pop(), {}), None
+            for chunks in ahead:
+                await self.place.commit(chunks, {})
+            version = await self.place.commit({name: folded} | last, versions)
+        except Error as error:
+            for key in used:
+                self._memory.chunks.pop((*self._scope, key), None)
+            if error.code == "too_large" and MIN_VALUE_LIMIT <= error.json.get("limit", 0) < limit:
+                self._memory.value_limit = error.json["limit"]
+                raise Changed(error.json) from error
+            raise
+        for key, chunk in used.items():
+            self._remember(key, chunk, Row(name, None, version))
+
+    async def remove(self, choose: Callable[[list[Row]], Awaitable[list[Row]]], everything: bool) -> None:
+        """Delete the records that `choose` returns, in that order, and then the chunks that no record names."""
+        chunks, rows = await self.place.below(self._chunks, values=False), await self.place.below(self.folder)
+        too_old = math.inf if everything else time.time() - UPLOAD_TIME
+        doomed = [row for row in rows if not row.value and int(row.name.rpartition(".")[2]) < too_old]
+        doomed += await choose([row for row in rows if row.value])
+        spared = {row.name for row in rows} - {row.name for row in doomed}
+        while doomed:  # Meanwhile a graph may have added a record that means nothing without a deleted one.
+            await self._delete(doomed)
+            rows, gone = await self.place.below(self.folder), {digest(row.name.split("/")[2:]) for row in doomed}
+            doomed = [row for row in rows if row.name not in spared and row.value.get("needs") in gone]
+        self._fetched.clear()
+        for row in rows:
+            for member in row.value:
+                await self.load(row, member)
+        uploads = tuple(row.name.replace(self.folder, self._chunks).partition(".")[0] for row in rows if not row.value)
+        unused = (row for row in chunks if row.name.rpartition("/")[2] not in self._fetched)
+        await self._delete([row for row in unused if not row.name.startswith(uploads)])
+
+    async def _delete(self, rows: list[Row]) -> None:
+        for start in range(0, len(rows), COMMIT_NAMES):
+            versions = {row.name: row.version for row in rows[start : start + COMMIT_NAMES]}
+            await self.place.commit(dict.fromkeys(versions), versions)
+
+    def _remember(self, key: str, chunk: str, row: Row) -> None:
+        self._memory.chunks[*self._scope, key] = chunk, Row(row.name, None, row.version)
+        self._memory.chunks.move_to_end((*self._scope, key))
+        if len(self._memory.chunks) > KNOWN_CHUNKS:
+            self._memory.chunks.popitem(last=False)
+
+
+def _fold(tree: Any, limit: int, keep: Callable[[Any], str]) -> Any:
+    """Make a tree small by moving its large parts into chunks, which `keep` names."""
+    small, room = min(limit // 4, INLINE_BYTES), min(limit, CHUNK_BYTES)
+    if len(encode(tree)) <= small:
+        return tree
+    if isinstance(tree, str):  # A character takes up to six bytes. With the overlap, no cut hides a word from a hook.
+        step, overlap = limit // 8, limit // 128
+        names = [keep(tree[max(0, at - overlap) : at + step]) for at in range(0, len(tree), step)]
+        return {"$chunks": _fold(names, limit, keep), "overlap": overlap}
+    if isinstance(tree, dict):
+        tree = {key: _fold(value, limit, keep) for key, value in tree.items()}
+        parts: Iterator[Any] = map(dict, _groups(tree.items(), room, room))
+    else:
+        tree = [_fold(value, limit, keep) for value in tree]
+        parts = _groups(tree, room, room)
+    return tree if len(encode(tree)) <= small else {"$chunks": _fold(list(map(keep, parts)), limit, keep)}
+
+
+def _groups(values: Iterable[T], max_bytes: int, max_count: int) -> Iterator[list[T]]:
+    group, total = list[T](), 1
+    for value in values:
+        size = len(encode(value)) + 1
+        if group and (total + size > max_bytes or len(group) == max_count):
+            yield group
+            group, total = [], 1
+        group.append(value)
+        total += size
+    yield group

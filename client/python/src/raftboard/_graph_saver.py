@@ -1,0 +1,212 @@
+"""LangGraph's checkpointer. Each call is written once, for asyncio, and its blocking twin drives it."""
+
+import copy
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import wraps
+from typing import Any, Concatenate, ParamSpec
+from weakref import WeakValueDictionary
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.base import WRITES_IDX_MAP, BaseCheckpointSaver, CheckpointTuple, get_checkpoint_metadata
+from langgraph.types import Command
+
+from . import AsyncBoard, Board
+from ._engine import BlockingRunner, Coro, Runner, T, drive
+from ._graph_records import Memory, digest, retried
+from ._graph_storage import Changed, Keys, Row, Steps, checked_prefix
+from ._graph_threads import Thread, checkpoints, position, position_of
+from ._graph_values import Values
+from ._holding import Hold
+from ._origin import current_hold
+from ._records import Object
+
+P = ParamSpec("P")
+
+# LangGraph stores the writes of parallel branches from threads that lack the job's context variables.
+# So a run's first read notes the lease in that run's own copy of the config.
+_LEASE = "__pregel_raftboard_lease"
+_holds: WeakValueDictionary[int, Hold] = WeakValueDictionary()
+
+
+def _blocking(method: Callable[Concatenate[Any, P], Coro[T]]) -> Callable[Concatenate[Any, P], T]:
+    """LangGraph looks at the signature of put_writes, so it must stay."""
+    call: Callable[..., T] = wraps(method)(lambda self, *args, **kwargs: drive(method(self._twin(), *args, **kwargs)))
+    return call
+
+
+class RaftboardSaver(BaseCheckpointSaver[int]):
+    """Keeps checkpoints as steps of the job that calls the graph, or with a `prefix` as keys below that.
+
+    Concurrent jobs may share one saver and one graph. Start the graph with `run`, so that a later attempt resumes it.
+    `types` lists your own classes that a state may hold. Messages, dates and the like need no entry.
+    """
+
+    def __init__(self, board: Board | AsyncBoard, *, prefix: str | None = None, types: Iterable[type] = ()) -> None:
+        self._board, self._prefix = board, None if prefix is None else checked_prefix(prefix)
+        self._values, self._memory, self._run = Values(types), Memory(), Runner()
+        super().__init__(serde=self._values.serde)
+
+    def run(self, thread_id: str, graph: Any, input: Any, config: RunnableConfig | None = None, **options: Any) -> Any:
+        """Invoke a graph, or resume it if the thread has begun. Each checkpoint is stored before the next node runs.
+
+        Like a step, a finished thread gives its result again. A Command is always passed on, to answer an interrupt.
+        """
+        return graph.invoke(**drive(self._twin()._arguments(thread_id, graph, input, config or {})) | options)
+
+    async def arun(
+        self, thread_id: str, graph: Any, input: Any, config: RunnableConfig | None = None, **options: Any
+    ) -> Any:
+        """Like `run`, for asyncio."""
+        return await graph.ainvoke(**await self._arguments(thread_id, graph, input, config or {}) | options)
+
+    async def _arguments(self, thread_id: str, graph: Any, input: Any, config: RunnableConfig) -> Object:
+        if getattr(graph.checkpointer, "_memory", None) is not self._memory:  # LangGraph may have copied the saver.
+            raise ValueError("the graph does not use this saver: build it with compile(checkpointer=saver)")
+        thread = self._thread(thread_id)
+        resumes = not isinstance(input, Command) and await self._newest(thread.folder_of("", None), 1)
+        config = {**config, "configurable": config.get("configurable", {}) | {"thread_id": thread_id}}
+        return {"input": None if resumes else input, "config": config, "durability": "sync"}
+
+    async def aput(self, config: RunnableConfig, checkpoint: Any, metadata: Any, new_versions: Any) -> RunnableConfig:
+        about, metadata = _about(config), get_checkpoint_metadata(config, metadata)
+        about |= {"id": checkpoint["id"], "parent": about["id"], "channels": [*checkpoint["channel_values"]]}
+        about |= {"metadata": self._dump(metadata, self._place()), "run": str(metadata.get("run_id", "")) or None}
+        snapshots = [name for name, v in checkpoint["channel_values"].items() if type(v).__name__ == "_DeltaSnapshot"]
+        about["deltas"] = [*snapshots, *(metadata.get("counters_since_delta_snapshot") or ())]
+        await self._run(self._thread(about["thread"]).put(about, self._dump(checkpoint, self._place())))
+        return _config(about, "id")
+
+    async def aput_writes(
+        self, config: RunnableConfig, writes: Sequence[tuple[str, Any]], task_id: str, task_path: str = ""
+    ) -> None:
+        about = _about(config) | {"task": task_id, "path": task_path}
+        place = self._place(_holds.get(config["configurable"].get(_LEASE, 0)))
+        data = {str(WRITES_IDX_MAP.get(write[0], n)): self._dump([*write], place) for n, write in enumerate(writes)}
+        await self._run(Thread(place, digest(about["thread"]), self._memory).put(about, data))
+
+    async def aget_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
+        async def read() -> CheckpointTuple | None:
+            found = await self._newest(thread.folder_of(about["namespace"], about["id"]), 1)
+            return await self._load(thread, found[0], {}) if found else None
+
+        about = _about(config)
+        thread = self._thread(about["thread"])
+        if isinstance(thread.place, Steps) and "__pregel_runtime" in config["configurable"]:
+            config["configurable"][_LEASE] = id(thread.place.hold)
+            _holds[id(thread.place.hold)] = thread.place.hold
+        return await retried(read)
+
+    async def alist(
+        self, config: RunnableConfig | None, *, filter: Any = None, before: Any = None, limit: int | None = None
+    ) -> AsyncIterator[CheckpointTuple]:
+        where, folder, threads = (config or {}).get("configurable", {}), "records", dict[str, Thread]()
+        only, bound = where.get("checkpoint_id"), before and before["configurable"].get("checkpoint_id")
+        if "thread_id" in where:
+            thread, namespace = self._thread(where["thread_id"]), where.get("checkpoint_ns")
+            folder = thread.folder if namespace is None else thread.folder_of(namespace, only)
+        in_order = folder.count("/") > 1 and not (filter or bound)
+        for group in await self._newest(folder, limit if in_order else None):
+            at, name = position_of(group[0]), group[0].name.split("/")[1]
+            if limit == 0 or (only and at != position(only)) or (bound and at <= position(bound)):
+                continue
+            threads = {name: threads.get(name) or Thread(self._place(), name, self._memory)}
+            try:
+                if found := await self._load(threads[name], group, filter or {}):
+                    limit = limit and limit - 1
+                    yield found
+            except Changed:
+                if (await self._run(self._place().read(group[0].name))).value:  # It was not pruned meanwhile.
+                    raise
+
+    async def adelete_thread(self, thread_id: str) -> None:
+        await self._run(self._thread(thread_id).prune())
+
+    async def adelete_for_runs(self, run_ids: Sequence[str]) -> None:
+        runs, place = frozenset(map(str, run_ids)), self._place()
+        rows = await self._run(place.below("records", values=False)) if runs else []
+        for name in {row.name.split("/")[1] for row in rows}:
+            await self._run(Thread(place, name, self._memory).prune(runs=runs))
+
+    async def acopy_thread(self, source_thread_id: str, target_thread_id: str) -> None:
+        source, target = self._thread(source_thread_id), self._thread(target_thread_id)
+        await self._run(retried(lambda: source.copy_to(target, str(target_thread_id))))
+
+    async def aprune(self, thread_ids: Sequence[str], *, strategy: str = "keep_latest") -> None:
+        if strategy not in ("keep_latest", "delete") or isinstance(thread_ids, str):
+            raise ValueError('pass a list of threads, and the strategy "keep_latest" or "delete"')
+        for thread_id in thread_ids:
+            await self._run(self._thread(thread_id).prune(keep_latest=strategy == "keep_latest"))
+
+    async def _newest(self, folder: str, count: int | None) -> list[list[Row]]:
+        """Read at least so many checkpoints of a namespace. One has all its tasks once the next has begun."""
+        limit = count and 8 * count
+        while True:
+            found = checkpoints(rows := await self._run(self._place().below(folder, limit or None)))
+            if not (count and limit) or len(rows) < limit or len(found) > count:
+                return found
+            limit *= 4
+
+    async def _load(self, thread: Thread, rows: list[Row], wanted: Object) -> CheckpointTuple | None:
+        about = await self._run(thread.load(rows[0], "about"))
+        metadata = self._values.load(about["metadata"])
+        if any(metadata.get(name) != value for name, value in wanted.items()):
+            return None
+        tasks = [[await self._run(thread.load(row, member)) for member in ("about", "data")] for row in rows[1:]]
+        tasks.sort(key=lambda task: (task[0]["path"], task[0]["task"]))
+        writes = [(task["task"], *self._values.load(write)) for task, data in tasks for write in data.values()]
+        checkpoint = self._values.load(await self._run(thread.load(rows[0], "data")))
+        parent = _config(about, "parent") if about["parent"] else None
+        return CheckpointTuple(_config(about, "id"), checkpoint, metadata, parent, writes)
+
+    def _dump(self, value: Any, place: Keys | Steps) -> Any:
+        try:
+            return self._values.dump(value)
+        except TypeError as error:
+            if isinstance(place, Steps):  # Every attempt would fail here, so the item is parked.
+                place.hold.unfit_values.append(error)
+            raise
+
+    def _place(self, hold: Hold | None = None) -> Keys | Steps:
+        session = self._board._session
+        if self._prefix:
+            return Keys(session, self._prefix)
+        if hold := hold or current_hold(session.config.board, session.incarnation):
+            return Steps(hold)
+        raise RuntimeError(
+            "this RaftboardSaver keeps checkpoints with an item, so call the graph in a job of board.work or in a "
+            "`with lease` block; to keep them as keys instead, give the saver a prefix"
+        )
+
+    def _thread(self, thread_id: object) -> Thread:
+        return Thread(self._place(), digest(str(thread_id)), self._memory)
+
+    def _twin(self) -> "RaftboardSaver":
+        twin = copy.copy(self)
+        twin._run = BlockingRunner()
+        return twin
+
+    put = _blocking(aput)
+    put_writes = _blocking(aput_writes)
+    get_tuple = _blocking(aget_tuple)
+    delete_thread = _blocking(adelete_thread)
+    delete_for_runs = _blocking(adelete_for_runs)
+    copy_thread = _blocking(acopy_thread)
+    prune = _blocking(aprune)
+
+    def list(self, config: RunnableConfig | None, **options: Any) -> Iterator[CheckpointTuple]:
+        found: Any = RaftboardSaver.alist(self._twin(), config, **options)
+        with suppress(StopAsyncIteration):
+            while True:
+                yield drive(anext(found))
+
+
+def _about(config: RunnableConfig) -> Object:
+    where = config["configurable"]
+    namespace = where.get("checkpoint_ns", "")
+    return {"thread": str(where["thread_id"]), "namespace": namespace, "id": where.get("checkpoint_id")}
+
+
+def _config(about: Object, which: str) -> RunnableConfig:
+    where = {"thread_id": about["thread"], "checkpoint_ns": about["namespace"], "checkpoint_id": about[which]}
+    return {"configurable": where}

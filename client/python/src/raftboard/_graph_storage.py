@@ -1,0 +1,102 @@
+"""The two places for checkpoints: an item's steps, and keys. The coroutines run on the engine."""
+
+import asyncio
+import re
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from . import _steps
+from ._errors import Error, NotFound
+from ._holding import Hold
+from ._records import Object, encode
+from ._session import Request, Session, get, post
+from ._steps import GRAPH_PREFIX
+
+
+class Changed(Error):
+    """A record is not as the caller last saw it."""
+
+
+class Row(NamedTuple):
+    name: str
+    value: Any = None
+    version: int = 0
+
+
+def checked_prefix(prefix: str) -> str:
+    if len(prefix) > 48 or not re.fullmatch(r"[\w.-]+(/[\w.-]+){0,2}", prefix, re.ASCII):
+        raise ValueError("prefix must be a key of at most 3 segments and 48 characters")
+    return prefix
+
+
+@dataclass(frozen=True)
+class Keys:
+    session: Session
+    prefix: str
+
+    async def read(self, name: str) -> Row:
+        try:
+            return self._row(await self._send(get(f"keys/{self.prefix}/{name}")))
+        except NotFound as error:
+            if "key" not in error.json:  # The board itself is missing.
+                raise
+            return Row(name, None, error.json.get("version", 0))
+
+    async def below(self, folder: str, limit: int | None = None, values: bool = True) -> list[Row]:
+        query: Object = {"pattern": f"{self.prefix}/{folder}/**", "values": values, "limit": min(limit or 1000, 1000)}
+        rows: list[Row] = []
+        while True:
+            page = await self._send(get("keys", **query))
+            rows += map(self._row, page["keys"])
+            if "cursor" not in page or (limit and len(rows) >= limit):
+                return rows
+            query["cursor"] = page["cursor"]
+
+    async def commit(self, changes: Object, versions: dict[str, int]) -> int:
+        """Store values, or delete them with None, if the `versions` hold. Return the first one's new version."""
+        ops = []
+        for name, value in changes.items():
+            target = {"key": f"{self.prefix}/{name}", "if_version": versions.get(name, 0)}
+            ops.append({"delete": target} if value is None else {"set": target | {"value": value}})
+        others = versions.keys() - changes.keys()
+        guards = [{"version": {"key": f"{self.prefix}/{name}", "version": versions[name]}} for name in others]
+        answer = await self._send(post("txn", guards=guards, ops=ops))
+        if answer["outcome"] != "ok":
+            raise Changed(answer)
+        return int(answer["results"][0]["version"])
+
+    def _row(self, row: Object) -> Row:
+        return Row(row["key"].removeprefix(f"{self.prefix}/"), row.get("value"), row["version"])
+
+    async def _send(self, request: Request) -> Object:
+        try:
+            return await self.session.send(request)
+        except Error as error:
+            if error.code != "undeclared_namespace":
+                raise
+            command = f"raftboard board settings -b {self.session.config.board} '{self.prefix}/**:mode=shared'"
+            raise Error.make(error.code, f"no namespace holds {self.prefix}/**", f"run `{command}`") from error
+
+
+@dataclass(frozen=True)
+class Steps:
+    """Steps have no versions, so a hash of the value stands in. Only the holder writes them, under a lock."""
+
+    hold: Hold
+
+    async def read(self, name: str) -> Row:
+        return next(map(self._row, await _steps.read(self.hold, [GRAPH_PREFIX + name])), Row(name))
+
+    async def below(self, folder: str, limit: int | None = None, values: bool = True) -> list[Row]:
+        rows = await _steps.read(self.hold, prefix=f"{GRAPH_PREFIX}{folder}/", limit=limit, values=values)
+        return [self._row(row) for row in rows]
+
+    async def commit(self, changes: Object, versions: dict[str, int]) -> int:
+        stored = {GRAPH_PREFIX + name: encode(value) for name, value in changes.items() if value is not None}
+        if stored and any(row.version != versions[row.name] for row in await asyncio.gather(*map(self.read, versions))):
+            raise Changed.make("conflict", "another process changes these steps", "use a lease in one process only")
+        await _steps.store(self.hold, stored, [GRAPH_PREFIX + name for name in changes if changes[name] is None])
+        return hash(next(iter(stored.values()), b""))
+
+    def _row(self, row: Object) -> Row:
+        return Row(row["name"].removeprefix(GRAPH_PREFIX), row.get("value"), hash(encode(row.get("value"))))

@@ -1,0 +1,107 @@
+"""Lays out a thread's checkpoints as records. The coroutines run on the engine.
+
+The folder NAMESPACE/ID has a checkpoint, and after it one record for each task that ran from there. Each has a small
+member `about` and a large one, `data`. A checkpoint holds the whole state, except for delta channels: their values
+come from its ancestors' tasks, so it `needs` its parent.
+"""
+
+from contextlib import suppress
+from itertools import groupby
+from uuid import UUID
+
+from ._errors import Error
+from ._graph_records import Records, digest, retried
+from ._graph_storage import Changed, Row
+from ._records import Object
+
+
+def position(checkpoint_id: str) -> str:
+    """Listings ascend, and the newest checkpoint must come first."""
+    try:
+        return f"{2**128 - 1 - UUID(str(checkpoint_id)).int:032x}"
+    except ValueError:
+        raise ValueError(f"{checkpoint_id!r} is no UUID: take a checkpoint_id from get_state_history") from None
+
+
+def position_of(row: Row) -> str:
+    return row.name.split("/")[3]
+
+
+def checkpoints(rows: list[Row]) -> list[list[Row]]:
+    """Return each checkpoint with its tasks, newest first. Tasks can arrive before their checkpoint."""
+    groups = (list(group) for _, group in groupby(rows, lambda row: row.name.rpartition("/")[0]))
+    return sorted((group for group in groups if group[0].name.endswith("/checkpoint")), key=lambda g: position_of(g[0]))
+
+
+class Thread(Records):
+    def folder_of(self, namespace: str, checkpoint_id: str | None) -> str:
+        return f"{self.folder}/{digest(namespace)}" + (f"/{position(checkpoint_id)}" if checkpoint_id else "")
+
+    async def put(self, about: Object, data: Object, *, copied: bool = False) -> None:
+        """Store a checkpoint, or the writes of a task by their indexes, of which only negative ones replace others."""
+        own = f"{self.folder_of(about['namespace'], about['id'])}/checkpoint"
+        name = own.removesuffix("checkpoint") + f"task.{digest(about['task'])}" if "task" in about else own
+        basis = f"{self.folder_of(about['namespace'], about['parent'])}/checkpoint" if about.get("parent") else own
+
+        async def write(old: Row) -> None:
+            record, versions = dict[str, object](about=about, data=data, needs=None), {name: old.version}
+            if old.value and "task" in about:
+                kept = await self.load(old, "data")
+                record["data"] = kept | {index: data[index] for index in data if int(index) < 0 or index not in kept}
+            if basis != own and set(about["deltas"]) - set(about["channels"]):
+                if (parent := await self.place.read(basis)).value:
+                    record["needs"], versions[basis] = digest(basis.split("/")[2:]), parent.version
+                elif not copied:  # The oldest checkpoint of a pruned thread has no parent.
+                    raise Error.make("not_found", "the history of a delta channel was deleted", "start a new thread")
+            await self.store(name, record, versions)
+
+        async def read_and_write() -> None:
+            if (row := await self.place.read(basis)).value:  # This tells which chunks are still there.
+                await self.load(row, "data")
+            await write(await self.place.read(name))
+
+        async with self.lock:
+            with suppress(Changed):
+                return await write(Row(name))
+            await retried(read_and_write)
+
+    async def copy_to(self, target: "Thread", thread_id: str) -> None:
+        for group in reversed(checkpoints(await self.place.below(self.folder))):
+            for row in reversed(group):  # A checkpoint appears after all that it rests on.
+                about = await self.load(row, "about") | {"thread": thread_id}
+                await target.put(about, await self.load(row, "data"), copied=True)
+
+    async def prune(self, *, keep_latest: bool = False, runs: frozenset[str] | None = None) -> None:
+        """Delete everything, or all but the latest checkpoint of each namespace, or the checkpoints of some runs."""
+        everything = not keep_latest and runs is None
+
+        async def choose(rows: list[Row]) -> list[Row]:
+            # If this stops halfway, the newest state should be the last to go, but never outlast what it needs.
+            oldest_first = not any(row.value.get("needs") for row in rows)
+            doomed = rows if everything else await self._unneeded(rows, runs)
+            return sorted(doomed, key=position_of, reverse=oldest_first)
+
+        async with self.lock:
+            await retried(lambda: self.remove(choose, everything))
+
+    async def _unneeded(self, rows: list[Row], runs: frozenset[str] | None) -> list[Row]:
+        abouts = [await self.load(group[0], "about") for group in checkpoints(rows)]
+        deltas, latest = dict[str, set[str]](), dict[str, str]()
+        for about in abouts:
+            deltas.setdefault(about["namespace"], set()).update(about["deltas"])
+            latest.setdefault(about["namespace"], about["id"])
+        by_id = {(about["namespace"], about["id"]): about for about in abouts}
+        needed = set[tuple[str, str, str | None]]()
+        for (space, at), about in by_id.items():
+            if at == latest[space] if runs is None else about["run"] not in runs:
+                needed.add((space, at, None))
+                for channel in deltas[space]:  # It needs its ancestors back to the last one with the channel's value.
+                    older: Object | None = about
+                    while older and (space, older["id"], channel) not in needed:
+                        needed.add((space, older["id"], channel))
+                        older = None if channel in older["channels"] else by_id.get((space, older["parent"]))
+        kept = {self.folder_of(space, at) for space, at, _ in needed}
+        newest = {digest(space): position(at) for space, at in latest.items()}
+        # Tasks that are ahead of the newest checkpoint belong to one that is on its way.
+        arrived = (row for row in rows if position_of(row) >= newest.get(row.name.split("/")[2], "z"))
+        return [row for row in arrived if row.name.rpartition("/")[0] not in kept]

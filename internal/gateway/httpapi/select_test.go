@@ -1,0 +1,32 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSelectFiltersSortsAndRanksValues(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const route = "GET /select?pattern=results/**&"
+		c.call(200, route, "").want(`{"keys":[],"total":0}`)
+		for i, value := range []string{`{"user":{"level":10},"note":"tea"}`, `{"user":{"level":9},"text":"tea"}`, `{"user.level":9,"tags":["a","b"]}`, `"tea"`} {
+			c.call(200, fmt.Sprint("PUT /keys/results/guest/", i), value)
+		}
+		for query, order := range map[string]string{
+			`where={"user.level":9}`: "12", `where={"user":{"level":{"$gt":9}}}`: "0", `where={"user.level":9.0}&where={"tags.-1":"b"}`: "2",
+			"order=user.level": "3120", "order=user.level&distinct&offset=1": "10", "text=tea&member=text&limit=3": "102", "offset=4294967295": "",
+		} {
+			var rows []string
+			for _, name := range order {
+				rows = append(rows, fmt.Sprintf(`{"key":"results/guest/%c"}`, name))
+			}
+			c.call(200, route+query, "").want(`{"keys":[` + strings.Join(rows, ",") + `]}`)
+		}
+		c.call(200, "GET /find?text=tea+guest&member=text", "").want(`{"hits":[{"key":"results/guest/1","snippet":"tea"}]}`)
+		for _, query := range []string{"where={", `where={"a":[{"$in":1}]}`, `where={"a":{"$gt":"x"}}`, strings.Repeat("order=a&", 17)} {
+			c.call(400, route+query, "")
+		}
+	})
+}
