@@ -12,7 +12,7 @@ import (
 const namesNotForUsers = 3783
 
 func TestPackagesThatAreNotForUsersExportNoMoreNames(t *testing.T) {
-	forUsers := []string{"client", "fsm/pb", "transport", "transport/certs", "transport/pb"}
+	forUsers := []string{"client", "client/typed", "client/typed/boardtest", "fsm/pb", "transport", "transport/certs", "transport/pb"}
 	names := 0
 	for _, s := range sources(t) {
 		if !s.test && s.file.Name.Name != "main" && !strings.Contains("/"+s.path, "/internal/") && !slices.Contains(forUsers, s.dir) {

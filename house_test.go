@@ -159,8 +159,9 @@ func mayImport() map[string][]string {
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
-		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
-		"deploy/localcluster": {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
+		"client/typed/boardtest": {"client", "transport"},
+		"client/examples":        {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
+		"deploy/localcluster":    {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
 	}
 }
 
@@ -259,9 +260,9 @@ func TestNodeKnowsNoWire(t *testing.T) {
 
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
-		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", "testing"}
+		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/client/typed/boardtest", "testing"}
 	for _, s := range sources(t) {
-		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "jepsen") {
+		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "client/typed/boardtest", "jepsen") {
 			continue
 		}
 		for _, path := range s.imports() {

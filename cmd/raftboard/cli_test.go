@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/data"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/login/profile"
 )
 
 // leaves lists every command that does something.
@@ -137,7 +138,7 @@ func TestUserNamesAreFoldedToTheGrammar(t *testing.T) {
 	for in, want := range map[string]string{"jane": "jane", `CORP\Jane.Doe`: "jane-doe", "_www": "www", "1-x": "x",
 		"Ärger": "rger", "0": "",
 		strings.Repeat("x", 60): strings.Repeat("x", 48)} {
-		if got := cli.FoldName(in); got != want {
+		if got := profile.FoldName(in); got != want {
 			t.Errorf("%q: got %q, want %q", in, got, want)
 		}
 	}

@@ -43,23 +43,23 @@ func TestTheProgramsOfTheGoPageRun(t *testing.T) {
 	t.Parallel()
 	_, addr := launchNode(t)
 	programs := strings.Split(strings.Join(blockLines(t, "docs/go.md", "go"), ""), "package main")[1:]
-	for i, want := range []string{"findings/db@1 The pool deadlocks.\n", "claims/a \"APPLE\"\nclaims/b \"BANANA\"\n"} {
-		runGoProgram(t, "package main"+programs[i], addr, want)
+	files := []string{"main.go", "main_test.go", "findings.go"}
+	for i, dir := 0, t.TempDir(); i < len(files); i++ {
+		files[i] = filepath.Join(dir, files[i])
+		if err := os.WriteFile(files[i], []byte("package main"+programs[i]), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+	runGo(t, addr, "claims/a APPLE\nclaims/b BANANA\n", "run", files[0])
+	runGo(t, addr, "--- PASS: TestShout", "test", "-v", files[0], files[1])
+	runGo(t, addr, "findings/db@1 The pool deadlocks.\n", "run", files[2])
 }
 
-func runGoProgram(t *testing.T, program, addr, want string) {
+func runGo(t *testing.T, addr, want string, args ...string) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "main.go")
-	const dialed = `[]string{"127.0.0.1:8970"},`
-	if !strings.Contains(program, dialed) {
-		t.Fatalf("the program does not dial %s", dialed)
-	}
-	program = strings.Replace(program, dialed, `[]string{"`+addr+`"}, Timeout: 60e9, NoLeader: 60e9,`, 1)
-	if err := os.WriteFile(path, []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.CommandContext(t.Context(), "go", "run", path).CombinedOutput(); err != nil || string(out) != want {
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Env = append(os.Environ(), "RAFTBOARD_ENDPOINTS="+addr, "RAFTBOARD_TIMEOUT=1m")
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
 		t.Errorf("%v:\n%s", err, out)
 	}
 }
@@ -129,6 +129,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
 		"docs/triggers.md":        `done 1 `,
 		"docs/pipelines.md":       `3 files`,
+		"docs/steps.md":           `the step outline has run before`,
 		"docs/attempts.md":        `stopped 1 running item`,
 		"docs/attachments.md":     `done 1 `,
 		"docs/git.md":             `done 2 `,

@@ -55,7 +55,7 @@ func getClaimSteps(q *request, in *struct {
 func storeSteps(q *request, in *struct {
 	onClaim
 	Steps []struct {
-		Name  string          `json:"name" required:"true" doc:"Up to 256 bytes, without control characters."`
+		Name  string       `json:"name" required:"true" doc:"Up to 256 bytes, without control characters."`
 		Value jsonform.Raw `json:"value" required:"true" doc:"It replaces an earlier value."`
 	} `json:"steps" doc:"Their values may have 1 MiB together."`
 	Forget []string `json:"forget" doc:"The names of steps to drop. A request has at most 256 names in all."`

@@ -5,48 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/worker/workerlimit"
 	wirepb "raftboard/transport/pb"
 )
 
-// defaultAttempts is the attempt limit where a namespace has none, as with "raftboard work".
-const defaultAttempts = 3
-
-// attemptLimit is never below the limit of a namespace that a key or pattern reaches, so that the board's own
-// limit decides wherever there is one.
 func (a *Agent) attemptLimit(ctx context.Context, pattern string) (uint32, error) {
 	settings, err := a.settings(ctx)
 	if errors.Is(err, client.ErrNotFound) { // the first write may create the board
 		err = nil
 	}
-	limit := uint32(defaultAttempts)
-	for _, ns := range settings.GetNamespaces() {
-		if mayOverlap(strings.Split(pattern, "/"), strings.Split(ns.Pattern, "/")) {
-			limit = max(limit, ns.MaxAttempts)
-		}
-	}
-	return limit, err
-}
-
-// mayOverlap compares the segments of two patterns. It is exact if one of them is a key.
-func mayOverlap(a, b []string) bool {
-	for i := range min(len(a), len(b)) {
-		if a[i] == "**" || b[i] == "**" {
-			return true
-		}
-		aCovers, _ := path.Match(a[i], b[i]) // the board refuses a malformed pattern
-		bCovers, _ := path.Match(b[i], a[i])
-		if bothWild := strings.Contains(a[i], "*") && strings.Contains(b[i], "*"); !aCovers && !bCovers && !bothWild {
-			return false
-		}
-	}
-	return len(a) == len(b)
+	return workerlimit.Default(pattern, settings), err
 }
 
 // item reads the record of one item, which is nil if there is none.

@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
+	"raftboard/internal/login/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
@@ -177,28 +178,13 @@ func (g *Globals) WhoAmI() (string, error) {
 		}
 		return g.AsName(), nil
 	}
-	if u, err := user.Current(); err == nil && state.CheckName(FoldName(u.Username)) == "" {
-		return FoldName(u.Username), nil
+	if u, err := user.Current(); err == nil && state.CheckName(profile.FoldName(u.Username)) == "" {
+		return profile.FoldName(u.Username), nil
 	}
 	if uid := os.Getuid(); uid >= 0 { // containers often run as a bare number; Windows has none
 		return fmt.Sprintf("uid-%d", uid), nil
 	}
 	return "", exitcode.Usagef("--as NAME", "the system gives you no usable name")
-}
-
-// FoldName makes a system's user name fit: DOMAIN\Jane.Doe becomes jane-doe.
-func FoldName(s string) string {
-	if i := strings.LastIndexAny(s, `\/`); i >= 0 {
-		s = s[i+1:]
-	}
-	folded := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
-			return r
-		}
-		return '-'
-	}, strings.ToLower(s))
-	folded = strings.TrimLeft(folded, "-_0123456789")
-	return folded[:min(len(folded), 48)]
 }
 
 // ExecutionFlag is of the reads that can show one execution alone.

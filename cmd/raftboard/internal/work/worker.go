@@ -22,12 +22,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/network/transfer"
+	"raftboard/internal/worker/workerlimit"
 )
 
 const (
 	// workLease outlasts an election several times, and still frees the items of a killed worker soon.
-	workLease       = 15 * time.Second
-	defaultAttempts = 3
+	workLease = 15 * time.Second
 	// maxJobs catches a slip of the finger before it exhausts the machine's processes.
 	maxJobs = 1024
 )
@@ -157,7 +157,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return err
 			}
 			if !c.Flags().Changed("max-attempts") {
-				opts.MaxAttempts = attemptsFor(opts.Pattern, described.GetHead().GetSettings())
+				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
 			}
 			return a.work(ctx, b, opts, batch, git, &runner)
 		}})
@@ -180,22 +180,6 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().StringVar(&runner.Instruction, "instruction", "", "with --require-finish, put this `text` into each item's prompt; it implies --prompt")
 	declareGitFlags(c.Flags(), &git)
 	return c
-}
-
-// attemptsFor is the default of --max-attempts. It is never below the max_attempts of a namespace
-// that the pattern reaches, so that the board's own limit decides wherever there is one.
-func attemptsFor(pattern string, settings *boardpb.BoardSettings) uint32 {
-	attempts := uint32(defaultAttempts)
-	wanted, why := state.ParsePattern(pattern)
-	if why != "" { // the first claim refuses it
-		return attempts
-	}
-	for _, ns := range settings.GetNamespaces() {
-		if p, why := state.ParsePattern(ns.GetPattern()); why == "" && p.Overlaps(wanted) {
-			attempts = max(attempts, ns.GetMaxAttempts())
-		}
-	}
-	return attempts
 }
 
 // workRun is one run of raftboard work.

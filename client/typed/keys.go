@@ -1,0 +1,138 @@
+package typed
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
+	wirepb "raftboard/transport/pb"
+)
+
+// Entry is one version of a key.
+type Entry[T any] struct {
+	Value   T
+	Ref     string // key@version, by which you cite it
+	Author  string
+	Warning string // set if it was invalidated, or rests on something that was
+}
+
+// Get reads the newest version of a key, or the version of a ref such as findings/api@3, which a [Hit] has.
+// If there is none, the error is client.ErrNotFound.
+func Get[T any](ctx context.Context, b *Board, keyOrRef string) (Entry[T], error) {
+	entry, mark, err := b.entry(ctx, keyOrRef)
+	if err != nil {
+		return Entry[T]{}, err
+	}
+	value, err := decode[T](keyOrRef, entry.Value)
+	return Entry[T]{Value: value, Ref: fmt.Sprint(entry.Key, "@", entry.Version), Author: entry.Author, Warning: marktext.Sentence(mark)}, err
+}
+
+func (b *Board) entry(ctx context.Context, keyOrRef string) (_ *boardpb.Entry, mark *boardpb.Mark, _ error) {
+	key, number, _ := strings.Cut(keyOrRef, "@")
+	version, err := strconv.ParseUint(number, 10, 63)
+	if err != nil {
+		got, _, err := b.board.Get(ctx, keyOrRef, client.ReadOptions{})
+		return got.GetEntry(), got.GetMark(), err
+	}
+	got, _, err := b.board.History(ctx, key, 1, version+1, client.ReadOptions{})
+	if err != nil || len(got.Entries) == 0 || got.Entries[0].Version != version || got.Entries[0].Deleted {
+		return nil, nil, cmp.Or(err, fmt.Errorf("%w: the board does not have %s", client.ErrNotFound, keyOrRef))
+	}
+	if len(got.Marks) > 0 {
+		mark = got.Marks[0]
+	}
+	return got.Entries[0], mark, nil
+}
+
+// Mutate stores and returns what fn makes of a key's value. For a key without a value, fn gets the zero T.
+// If somebody else writes in between, it calls fn again, up to three times, and then returns client.ErrConflict.
+// It refuses a value with a field that T lacks, because the write would drop that field. A number in an any is a json.Number.
+func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, error)) (stored T, err error) {
+	var next T
+	_, err = b.board.Mutate(ctx, key, func(entry *boardpb.Entry) (_ []byte, err error) {
+		var current T
+		if entry != nil {
+			from := json.NewDecoder(bytes.NewReader(entry.Value))
+			from.DisallowUnknownFields()
+			from.UseNumber()
+			if err := from.Decode(&current); err != nil {
+				return nil, fmt.Errorf("%s does not fit the type %T: %w", key, current, err)
+			}
+		}
+		if next, err = fn(current); err != nil {
+			return nil, err
+		}
+		return encode("the value for "+key, next)
+	})
+	if err != nil {
+		return stored, err
+	}
+	return next, nil
+}
+
+// Append adds a value to a key such as findings/api, and returns its ref. cites are the refs that it rests on.
+func Append[T any](ctx context.Context, b *Board, key string, value T, cites ...string) (ref string, err error) {
+	text, err := encode("the value for "+key, value)
+	if err != nil {
+		return "", err
+	}
+	res, err := b.board.Append(ctx, key, text, client.AppendOptions{Cites: cites})
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprint(key, "@", res.Version), nil
+}
+
+// SearchOptions narrow a search. The zero value gives the best ten hits of the whole board.
+type SearchOptions struct {
+	Pattern       string // of the keys, such as "findings/**"
+	Limit, Offset uint32
+}
+
+// Hit is a record that a search has found.
+type Hit struct {
+	Ref, Key, Author, Source string
+
+	Snippet    string // the best passage; somebody else wrote it, so fence it before a model reads it
+	Score      float64
+	Warning    string // as in Entry
+	Superseded bool   // a later value or message has replaced it
+}
+
+// Search ranks what the board holds by some words, the best hit first.
+func Search(ctx context.Context, b *Board, words string, opts SearchOptions) (hits []Hit, err error) {
+	found, _, err := b.board.Find(ctx, &wirepb.FindQuery{Text: words, Pattern: opts.Pattern, Limit: opts.Limit, Offset: opts.Offset}, client.ReadOptions{})
+	for _, h := range found.GetHits() {
+		hits = append(hits, Hit{Ref: h.Ref, Key: h.Key, Author: h.Author, Source: h.Source, Snippet: h.Snippet, Score: h.Score,
+			Warning: marktext.Sentence(h.Mark), Superseded: h.Superseded})
+	}
+	return hits, err
+}
+
+// encode leaves < and > as they are, because people and models read values.
+func encode(what string, value any) ([]byte, error) {
+	var text bytes.Buffer
+	to := json.NewEncoder(&text)
+	to.SetEscapeHTML(false)
+	if err := to.Encode(value); err != nil {
+		return nil, fmt.Errorf("%s cannot be encoded as JSON: %w", what, err)
+	}
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
+}
+
+// decode gives the zero T for a value that is absent.
+func decode[T any](what string, text []byte) (value T, err error) {
+	if len(text) > 0 {
+		if err = json.Unmarshal(text, &value); err != nil {
+			err = fmt.Errorf("%s does not fit the type %T: %w", what, value, err)
+		}
+	}
+	return value, err
+}

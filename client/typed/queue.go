@@ -1,0 +1,80 @@
+package typed
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
+)
+
+// Item is a piece of work to post.
+type Item[T any] struct {
+	Key      string
+	Input    T
+	Needs    []string // items that must be done first
+	After    []string // items or patterns that must have ended first, in any way
+	Priority *uint32  // from 0, which goes first, to 9; nil is 5
+	Delay    time.Duration
+}
+
+// Post puts one item into the queue, as [PostAll] does.
+func Post[T any](ctx context.Context, b *Board, key string, input T) error {
+	return PostAll(ctx, b, []Item[T]{{Key: key, Input: input}})
+}
+
+// PostAll posts any number of items. It leaves those that the board has as they are, so you can repeat it after an error.
+// If one of those has another input, it posts the rest and returns client.ErrExists.
+func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
+	list := make([]*boardpb.Item, len(items))
+	for i, item := range items {
+		value, err := encode("the input of "+item.Key, item.Input)
+		if err != nil {
+			return err
+		}
+		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds()}
+	}
+	posted, err := b.board.PostAll(ctx, list, client.PostAllOptions{})
+	if err == nil && posted.Different > 0 {
+		return fmt.Errorf("%w: %s is on the board with another input; use a new key, or edit the item", client.ErrExists, items[posted.FirstDifferent].Key)
+	}
+	return err
+}
+
+// Result is what a done item has made.
+type Result[T any] struct {
+	Key, Ref, Worker string
+
+	Value    T
+	Warnings []string // set if it was invalidated, or was made from input that was partial or no longer stands
+}
+
+// Results yields the done items of a key or pattern, in the order of their keys. To wait for the others first, call
+// b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error, after which you may go on.
+func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
+	return func(yield func(Result[T], error) bool) {
+		for item, err := range b.board.Results(ctx, pattern, client.ReadOptions{}) {
+			notes := &boardpb.InputNotes{Gaps: item.GetGaps()}
+			if mark := cmp.Or(item.GetResultMark(), item.GetInputMark()); mark != nil {
+				notes.Marks = append(notes.Marks, mark)
+			}
+			r := Result[T]{Key: item.GetKey(), Ref: item.GetResultRef(), Worker: item.GetWorker(), Warnings: marktext.InputWarnings(notes)}
+			switch {
+			case err != nil:
+			case item.ResultGone:
+				err = fmt.Errorf("%w: the board no longer has the result of %s", client.ErrCompacted, r.Key)
+			case item.ResultWithheld:
+				err = fmt.Errorf("%w: your credential does not reach the result of %s", client.ErrForbidden, r.Key)
+			default:
+				r.Value, err = decode[T]("the result of "+r.Key, item.Result)
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}
+}

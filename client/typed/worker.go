@@ -1,0 +1,126 @@
+package typed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"raftboard/client"
+	"raftboard/internal/format/marktext"
+	"raftboard/internal/worker/workerlimit"
+)
+
+// WorkOptions are those of package client, with two other defaults. Without MaxAttempts, an item is parked after three
+// attempts or at its namespace's limit. Without OnError and OnItem, outages and failed attempts are logged with slog.
+type WorkOptions = client.WorkOptions
+
+// Job is one attempt at an item.
+type Job[T any] struct {
+	Key      string
+	Input    T
+	Attempt  int      // from 1
+	Needs    []string // the items that it needed; [Results] reads what they have made
+	Note     string   // of whoever retried it
+	Warnings []string // set if a part of its input is missing, outdated or invalidated
+	Dir      string   // has its files until the function returns, with those of prerequisites in needs/KEY; "" if there are none
+
+	Lease *client.Lease // for its log, progress, counts and locks
+}
+
+// Work runs fn for each item of a pattern, and stores what it returns as the item's result. An error fails the attempt.
+// Wrap it in client.Permanent to park the item, or in client.RetryAfter to postpone it. An input that does not fit In
+// parks the item, as does a result that is too large or cannot be encoded.
+//
+// When ctx ends, Work lets the running jobs finish and returns nil. The context of fn ends only when the job must stop.
+// [client.Board.Work] has the details.
+func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(context.Context, *Job[In]) (Out, error)) error {
+	if opts.OnError == nil {
+		opts.OnError = func(err error) { slog.Warn("raftboard: the worker goes on after a problem", "error", err) }
+	}
+	if opts.OnItem == nil {
+		opts.OnItem = func(a client.Attempt) {
+			if a.Err != nil {
+				slog.Warn("raftboard: an attempt did not succeed", "item", a.Key, "outcome", a.Outcome, "error", a.Err)
+			}
+		}
+	}
+	for opts.MaxAttempts == 0 && ctx.Err() == nil {
+		described, _, err := b.board.Describe(ctx, client.ReadOptions{})
+		if !isOutage(err) { // the first claim meets any other refusal too
+			opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
+			break
+		}
+		opts.OnError(err)
+		select {
+		case <-opts.Abort:
+			return nil
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
+	return b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
+		result, err := attempt(ctx, lease, fn)
+		return client.Done{Result: result}, err
+	})
+}
+
+func isOutage(err error) bool {
+	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
+}
+
+func attempt[In, Out any](ctx context.Context, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
+	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
+		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease}
+	for _, need := range lease.Needs() {
+		job.Needs = append(job.Needs, need.Key)
+	}
+	input, err := lease.Input(ctx)
+	if isOutage(err) {
+		return nil, client.RetryAfter(time.Second, err)
+	} else if err != nil {
+		return nil, err
+	}
+	if job.Input, err = decode[In]("the input", input); err != nil {
+		return nil, client.Permanent(err)
+	}
+	for _, warning := range job.Warnings {
+		lease.Logger().Warn(warning)
+	}
+	if lease.HasAttachments() {
+		if job.Dir, err = os.MkdirTemp("", "raftboard-input-"); err != nil {
+			return nil, fmt.Errorf("%w: %w", client.ErrStopWork, err)
+		}
+		defer func(dir string) { _ = os.RemoveAll(dir) }(job.Dir)
+		if err := lease.Download(ctx, job.Dir, client.TransferOptions{}); err != nil {
+			return nil, err
+		}
+	}
+	return resultOf("the result", func() (Out, error) { return fn(ctx, job) })
+}
+
+func resultOf[T any](what string, fn func() (T, error)) ([]byte, error) {
+	value, err := fn()
+	if err != nil {
+		return nil, err
+	}
+	text, err := encode(what, value)
+	return text, client.Permanent(err)
+}
+
+// Step runs fn and stores its result under a name. If an attempt at this item has done that before, on any machine, Step
+// returns that result and does not run fn. The result always passes through JSON, so every attempt sees the same.
+// Return the error of Step from your job, so that the worker can act on it; see [client.Lease.Step].
+func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
+	what := fmt.Sprintf("the result of the step %q", name)
+	stored, err := job.Lease.Step(ctx, name, func(context.Context) ([]byte, error) { return resultOf(what, fn) })
+	if err != nil {
+		return result, err
+	}
+	if result, err = decode[T](what, stored); err != nil {
+		return result, client.Permanent(fmt.Errorf("%w; if the type has changed, retry the item with --forget-steps", err))
+	}
+	return result, nil
+}

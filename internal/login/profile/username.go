@@ -1,0 +1,18 @@
+package profile
+
+import "strings"
+
+// FoldName makes a system's user name fit: DOMAIN\Jane.Doe becomes jane-doe.
+func FoldName(s string) string {
+	if i := strings.LastIndexAny(s, `\/`); i >= 0 {
+		s = s[i+1:]
+	}
+	folded := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
+			return r
+		}
+		return '-'
+	}, strings.ToLower(s))
+	folded = strings.TrimLeft(folded, "-_0123456789")
+	return folded[:min(len(folded), 48)]
+}
