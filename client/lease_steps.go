@@ -51,6 +51,9 @@ func (s jobStep) run(ctx context.Context, fn func(context.Context) ([]byte, erro
 	case err != nil:
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
 	case len(stored.Steps) > 0:
+		if s.lease != nil {
+			_, _ = fmt.Fprintf(s.lease.Stderr(), "the step %s has run before, so its stored result is used\n", s.name)
+		}
 		return stored.Steps[0].Step.Value, nil
 	}
 	result, err := fn(ctx)

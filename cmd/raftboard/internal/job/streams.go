@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"raftboard/cmd/raftboard/render"
+	"raftboard/client"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -43,7 +44,7 @@ func resultOf(stdout []byte, text bool) ([]byte, error) {
 		return nil, nil
 	}
 	if !utf8.Valid(stdout) || bytes.IndexByte(stdout, 0) >= 0 {
-		return nil, errNotText
+		return nil, client.Permanent(errNotText)
 	}
 	document := bytes.Trim(bytes.TrimPrefix(stdout, []byte("\ufeff")), " \t\r\n")
 	if code, _, _ := board.CheckJSON(document); !text && code == boardpb.Code_CODE_UNSPECIFIED {
