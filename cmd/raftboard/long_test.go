@@ -127,6 +127,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
 		"docs/budgets.md":         `to usd=1`,
 		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
+		"docs/findings.md":        `appended 2 rows`,
 		"docs/triggers.md":        `done 1 `,
 		"docs/pipelines.md":       `3 files`,
 		"docs/steps.md":           `the step outline has run before`,

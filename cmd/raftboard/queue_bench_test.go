@@ -117,6 +117,39 @@ func benchPostFromFile(b *testing.B) {
 	b.ReportMetric(rate/rows[0].Rate(), "x-set-64")
 }
 
+// BenchmarkAppendFrom times whole commands on the same rows. Each load gets a new board, and appends run twice.
+func BenchmarkAppendFrom(b *testing.B) {
+	s := startScale(b)
+	seconds := func(rows int, want string, args ...string) float64 {
+		file := []byte("id,text\n")
+		for i := range rows {
+			file = fmt.Appendf(file, "%d,%s\n", i, strings.Repeat("x", 232))
+		}
+		cmd := exec.Command("raftboard", append(args, "--from=-", "--format=csv", "--as=scale", "--endpoints="+strings.Join(s.Endpoints(0), ","))...)
+		cmd.Stdin = bytes.NewReader(file)
+		began := time.Now()
+		if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, fmt.Appendf(nil, want, rows)) {
+			b.Fatalf("%v: %s", err, out)
+		}
+		return time.Since(began).Seconds()
+	}
+	for _, load := range []struct{ name, key string }{{"one-key", "findings/all"}, {"own-keys", "findings/{id}"}} {
+		var post, first, again [2]float64
+		for i, rows := range []int{queueBacklog / 10, queueBacklog} {
+			board := fmt.Sprint(load.name, rows)
+			s.queueBoard(board, nil)
+			s.queueBoard(board+"-post", nil)
+			post[i] = seconds(rows, "posted %d items", "post", "--key=claims/{id}", "-b", board+"-post")
+			first[i] = seconds(rows, "appended %d rows", "append", load.key, "-b", board)
+			again[i] = seconds(rows, "appended 0 rows; %d already", "append", load.key, "-b", board)
+		}
+		b.ReportMetric(queueBacklog/first[1], load.name+"-rows/s")
+		b.ReportMetric(post[1]/first[1], load.name+"-x-post")
+		b.ReportMetric(again[1], load.name+"-again-s")
+		b.ReportMetric(again[1]/again[0], load.name+"-again-x-tenth")
+	}
+}
+
 // benchLongLife passes jobs with 1 KB of input and 1 KB of result through a board of the default size.
 func benchLongLife(b *testing.B) {
 	const workers, roundsPerTenth = 64, 20

@@ -52,6 +52,8 @@ var Actions = map[string]Action{
 	"trace":    {"trace", "[$1]", readsBoard, "GET /trace[?ref=$1]"},
 	"who-read": {"who-read", "$1", readsBoard, "GET /readers?ref=$1"},
 
+	"append-from": {"append", "$1 --from FILE", inLoop, ""},
+
 	// The queue.
 	"post":              {"post", "$1 VALUE", onBoard, "PUT /keys/$1"},
 	"post-from":         {"post", "--from FILE --key $1", onBoard, ""},

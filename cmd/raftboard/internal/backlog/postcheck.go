@@ -22,7 +22,8 @@ type backlogCheck struct {
 	board    *client.Board
 	schema   *state.Schema
 	settings *boardpb.BoardSettings
-	level3   bool // the cluster is at feature level 3 or above
+	level3   bool   // the cluster is at feature level 3 or above
+	mostRoom uint64 // in bytes, by the limits of the board and of the cluster
 }
 
 func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogCheck, error) {
@@ -36,7 +37,11 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 		return nil, &exitcode.Refused{Result: bad}
 	}
 	room := answer.GetRoom()
-	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil}, nil
+	c := &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil}
+	if c.mostRoom = settings.MaxBoardBytes; c.level3 {
+		c.mostRoom = min(c.mostRoom, room.GetBudgetBytes())
+	}
+	return c, nil
 }
 
 // items also sums up the list for the notes.
@@ -84,8 +89,12 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 		return cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "an item with --for or --after needs feature level 3, which the cluster has not reached",
 			c.a.console.Hint("upgrade every node; {status} shows the level and the nodes that hold it back"))
 	}
-	if limit := cmp.Or(space.MaxValueBytes, c.settings.MaxValueBytes); uint64(len(item.Value)) > limit {
-		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the value of %s has %d bytes, and the limit is %d", item.Key, len(item.Value), limit),
+	return c.size(space, item.Key, item.Value)
+}
+
+func (c *backlogCheck) size(space *state.Space, key string, value []byte) error {
+	if limit := cmp.Or(space.MaxValueBytes, c.settings.MaxValueBytes); uint64(len(value)) > limit {
+		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the value of %s has %d bytes, and the limit is %d", key, len(value), limit),
 			c.a.console.Hint("post a reference to the data instead, or raise max_value_bytes with {board-settings}"))
 	}
 	return nil

@@ -32,6 +32,7 @@ func (a *app) postFromUsage() string { return a.console.Hint("{post-from $templa
 // fromFlags are the flags of post --from.
 type fromFlags struct {
 	path, template string
+	isFolder       bool // only append reads one
 	read           backlogfile.Options
 	post           client.PostAllOptions
 }
@@ -43,7 +44,15 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&f.read.AfterFrom, "after-from", nil, "take the ids, keys or patterns that each row comes after from this `column`; repeatable")
 	fs.StringVar(&f.read.AssigneeFrom, "for-from", "", "take the name that alone may claim each row from this `column`")
 	fs.StringArrayVar(&f.read.AttachFrom, "attach-from", nil, "attach the files whose paths are in this `column`, which is line for plain lines; repeatable")
-	fs.Func("done-if", "leave out the rows with `column=value,value`, and let no other row wait for them", func(text string) error {
+	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
+	fs.BoolVar(&f.post.Afresh, "afresh", false, "start over instead of resuming, which posts purged items again")
+	f.declareShared(fs)
+	fs.Lookup("done-if").Usage += ", and let no other row wait for them"
+}
+
+// declareShared adds the flags that append --from has too.
+func (f *fromFlags) declareShared(fs *pflag.FlagSet) {
+	fs.Func("done-if", "leave out the rows with `column=value,value`", func(text string) error {
 		condition, err := backlogfile.ParseCondition(text)
 		f.read.DoneIf = append(f.read.DoneIf, condition)
 		return err
@@ -58,8 +67,6 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.read.Links, "links", false, "add the address of each hyperlink in a workbook as the field COLUMN_link")
 	fs.BoolVar(&f.read.SkipHidden, "skip-hidden", false, "leave out a workbook's hidden or filtered rows and its hidden columns")
 	fs.StringVar(&f.read.RowsFrom, "rows-from", "", "take the rows from this `field` of a JSON object")
-	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
-	fs.BoolVar(&f.post.Afresh, "afresh", false, "start over instead of resuming, which posts purged items again")
 	fs.Var((*cli.LongDuration)(&f.post.WaitForRoom), "wait", "wait this long for room whenever the board is full (default: stop)")
 }
 
@@ -203,26 +210,24 @@ func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.F
 	if f.template == "" && len(f.read.AttachFrom) > 0 {
 		f.template = "claims/{" + f.read.AttachFrom[0] + ":slug}"
 	}
-	switch {
-	case f.template == "":
+	if f.template == "" {
 		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
+	}
+	if f.read.Key, err = backlogfile.ParseTemplate(f.template); err != nil {
+		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--key: %v", err)
+	}
+	return a.readRows(ctx, f)
+}
+
+// readRows reads the input of --from, and prints the reader's notes.
+func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File, err error) {
+	switch {
 	case f.read.Format != "" && !f.read.Format.Valid():
 		return nil, exitcode.Usagef("--format csv", "--format %q is none of csv, tsv, json, jsonl, xlsx, lines", f.read.Format)
 	case f.read.Quoting != "" && f.read.Quoting != backlogfile.QuotingStandard && f.read.Quoting != backlogfile.QuotingNone:
 		return nil, exitcode.Usagef("--quoting none", "--quoting %q is neither standard nor none", f.read.Quoting)
 	case f.read.HeaderLine < 0:
 		return nil, exitcode.Usagef("--header-line 1", "lines count from 1")
-	}
-	if f.read.Key, err = backlogfile.ParseTemplate(f.template); err != nil {
-		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--key: %v", err)
-	}
-	in, err := a.console.In.Open(f.path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = in.Close() }()
-	if f.path != userfile.Standard {
-		f.read.Name = f.path
 	}
 	var once sync.Once
 	f.read.NoDisk = func(cause error) {
@@ -231,7 +236,19 @@ func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.F
 		})
 	}
 	f.read.Stopped = ctx.Err // a second Ctrl-C would leave the temporary copy of a workbook behind
-	file, err = backlogfile.Read(in, f.read)
+	if f.isFolder {
+		file, err = backlogfile.ReadFolder(ctx, f.path, f.read)
+	} else {
+		in, failed := a.console.In.Open(f.path)
+		if failed != nil {
+			return nil, failed
+		}
+		defer func() { _ = in.Close() }()
+		if f.path != userfile.Standard {
+			f.read.Name = f.path
+		}
+		file, err = backlogfile.Read(in, f.read)
+	}
 	if err != nil && ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -251,7 +268,7 @@ func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.F
 		}
 		warn("%s: %s", f.place(0), note)
 	}
-	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(file.Len()+file.Done.Len(), "row"), file.Format)
+	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(file.Len()+file.Done.Len()+file.Repeated, "row"), file.Format)
 	return file, nil
 }
 

@@ -4,6 +4,7 @@
 // the text into rows: CSV and TSV (csv.go, header.go, table.go), JSON (json.go) or plain lines. A sheet of a
 // workbook (workbook.go) is read as a table too. Read then gives each row a key from a template
 // (template.go), a priority and an assignee (read.go), and prerequisites (needs.go).
+// ReadFolder (folder.go) makes a row of each text file instead. Package backlog also appends such items as findings.
 //
 // The library gives the stored cells of a sheet. A survey of its XML (workbooksurvey.go) finds where they differ from
 // what the author saw (workbooknotes.go), and the merges, links and hidden cells that workbooklayout.go applies.

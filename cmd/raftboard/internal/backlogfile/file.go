@@ -2,6 +2,7 @@ package backlogfile
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,6 +21,10 @@ type File struct {
 	// Done has the keys of the rows that Options.DoneIf left out. The items still name them as prerequisites.
 	Done keyset.Set
 
+	Skipped    []Skipped  // of a folder
+	Repeated   int        // the rows that Options.SharedKeys left out
+	identities keyset.Set // under that option, the key and the hash of each row
+
 	records *spool.Spool // an encoded item for each row, done or not
 	ends    []int64      // of the records, after a leading 0
 	lines   []uint32     // in which each row starts
@@ -34,6 +39,13 @@ func (f *File) Line(i int) int { return int(f.lines[f.rows[i]]) }
 
 // Item returns a new copy of an item.
 func (f *File) Item(i int) (*boardpb.Item, error) { return f.row(int(f.rows[i])) }
+
+// Find returns the item with a key and a value. It needs Options.SharedKeys.
+func (f *File) Find(key string, value []byte) (i int, found bool) {
+	row, isRow := f.identities.Find(key + hash(value))
+	i, found = slices.BinarySearch(f.rows, uint32(row))
+	return i, isRow && found
+}
 
 // Close frees the items.
 func (f *File) Close() { f.records.Close() }

@@ -32,6 +32,8 @@ type Options struct {
 	AssigneeFrom string      // a column
 	AttachFrom   []string    // columns
 	DoneIf       []Condition // a row that meets one of them becomes no item
+	SharedKeys   bool        // rows may have the same key, and one that repeats both a key and its value is left out
+	NoIgnore     bool        // a folder's files are read even if Git ignores them
 
 	FillMerged bool // every cell of a workbook's merged range gets the range's value
 	Links      bool // a cell's hyperlink becomes one more field
@@ -67,6 +69,7 @@ type reader struct {
 	limits limits
 	file   File
 	sheet  *sheetLayout // nil unless the file is a workbook
+	path   string       // of the current file of a folder
 
 	onlyCounts bool // it makes no items
 
@@ -116,14 +119,21 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 		return nil, err
 	}
 	r.noteUnmatchedConditions()
-	if r.equalRows.rows > 0 {
+	if r.equalRows.rows > 0 && !opts.SharedKeys {
 		r.noteLoss("rows that equal an earlier one get its key, so they are posted once (%v); {@row} in --key keeps them apart", r.equalRows)
 	}
 	if r.foldedNames.rows > 0 {
 		r.note("names have neither capitals nor a leading @, so a cell such as @Ann assigns its row to ann (%v)", r.foldedNames)
 	}
+	return r.result(), nil
+}
+
+func (r *reader) result() *File {
 	file := r.file // a copy, so that the reader's keys can be freed
-	return &file, nil
+	if r.opts.SharedKeys {
+		file.identities, file.Repeated = r.keys, r.equalRows.rows
+	}
+	return &file
 }
 
 // readRows chooses the format, and reads the rows in it.
@@ -266,21 +276,25 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if err != nil {
 		return err
 	}
-	row, isNew := r.keys.Add(key)
+	identity := key
+	if r.opts.SharedKeys {
+		identity += hash(value)
+	}
+	row, isNew := r.keys.Add(identity)
 	if !isNew {
 		first, err := r.file.row(row)
 		if err != nil {
 			return err
 		}
-		if r.opts.Key.hashes() && bytes.Equal(value, first.Value) {
+		if (r.opts.SharedKeys || r.opts.Key.hashes()) && bytes.Equal(value, first.Value) {
 			r.equalRows.add(line)
 			return nil
 		}
 		return errorAt(line, "remove one of the rows, or add {@row} to --key", "the key %s is also the key of line %d", key, r.file.lines[row])
 	}
-	item := &boardpb.Item{Key: key, Value: value}
+	item := &boardpb.Item{Key: key, Value: value, Source: r.path}
 	if r.isDone(cells) {
-		r.file.Done.Add(key)
+		r.file.Done.Add(identity)
 	} else if err := r.readSteering(line, item, cells); err != nil {
 		return err
 	} else {

@@ -59,6 +59,9 @@ func ParseTemplate(text string) (Template, error) {
 	return t, nil
 }
 
+// OneKey is the template that gives every row the same key.
+func OneKey(key string) Template { return Template{tail: key} }
+
 // hashes reports whether the key is made from a hash.
 func (t Template) hashes() bool {
 	return slices.ContainsFunc(t.placeholders, func(p placeholder) bool { return p.hashed || p.name == rowHash })

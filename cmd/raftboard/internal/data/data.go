@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/cmd/raftboard/internal/backlog"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
@@ -89,10 +90,20 @@ func (a *app) appendCommand() *cobra.Command {
 	var source, summary string
 	var unique bool
 	var cites, attach []string
-	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE", Short: "Add a value to the list under a key, without conflicts",
-		Long: `With --attach, VALUE may be left out.`,
+	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE | append KEY --from FILE|FOLDER|-", Short: "Add a value to the list under a key, without conflicts",
+		Long: `With --attach, VALUE may be left out.
+
+--from appends each row of CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped,
+or each text file of a folder. It records the file and line as the source; --source replaces the
+name of the file or folder there. It adds no value that the key has already, even an invalidated
+one, so you can run it again at any time. In a folder it skips links and hidden, Git-ignored, binary
+and empty files.
+
+With --from, KEY may be a template as for post, such as 'findings/{topic:slug}'. The only column of
+a folder is path. --cite, --summary and --for-claim apply to every row.`,
 		Example: `raftboard append facts/api '{"port":8970}'
-date | raftboard append findings/log - --text`,
+date | raftboard append findings/log - --text
+printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' --from -`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
@@ -109,6 +120,9 @@ date | raftboard append findings/log - --text`,
 	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
 	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
 	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; works only in unique namespaces, such as findings/*")
+	backlog.AddAppendFrom(c, a.g, a.console, a.remote, func() *boardpb.Append {
+		return &boardpb.Append{Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}
+	})
 	cli.CiteFlag(c.Flags(), &cites)
 	transfer.AttachFlag(c.Flags(), &attach)
 	c.ValidArgsFunction = a.completer.Keys

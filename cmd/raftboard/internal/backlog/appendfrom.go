@@ -1,0 +1,142 @@
+package backlog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/backlogfile"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+)
+
+// AddAppendFrom gives the command append its form with --from. common returns what its other flags say of every row.
+func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remote *cli.Remote, common func() *boardpb.Append) {
+	a, f, fs := &app{g: g, console: console, remote: remote}, fromFlags{}, pflag.NewFlagSet("", pflag.ContinueOnError)
+	fs.StringVar(&f.path, "from", "", "append each row of the file, or each text file of the folder, at this `path`; - is standard input")
+	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the input and show what is new, but append nothing")
+	fs.BoolVar(&f.read.NoIgnore, "no-ignore", false, "also read the files of a folder that Git ignores")
+	f.declareShared(fs)
+	c.Flags().AddFlagSet(fs)
+	checkOne, appendOne := c.Args, c.RunE
+	c.Args = func(c *cobra.Command, args []string) error {
+		if givenFlag(fs) != "" {
+			return nil
+		}
+		return checkOne(c, args)
+	}
+	c.RunE = cli.Leaf(cli.Verb{Run: func(ctx context.Context, args []string) error {
+		if givenFlag(fs) == "" {
+			return appendOne(c, args)
+		}
+		if len(args) == 0 && g.Typed("key") && g.TLS.Cert == "" { // as people know it from post; without --cert it names no key file
+			args, g.TLS.Key = []string{g.TLS.Key}, ""
+		}
+		switch usage := console.Hint("{append-from $key}", "findings/notes"); {
+		case f.path == "":
+			return exitcode.Usagef(usage, "--%s needs a file or folder in --from", givenFlag(fs))
+		case len(args) != 1 || slices.ContainsFunc([]string{"file", "text", "attach", "gen"}, c.Flags().Changed):
+			return exitcode.Usagef(usage, "--from needs one KEY, and takes no VALUE, --file, --text, --attach or --gen")
+		}
+		return a.appendFrom(ctx, args[0], f, common())
+	}}).RunE
+}
+
+func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *boardpb.Append) (err error) {
+	if f.read.Key, f.read.SharedKeys = backlogfile.OneKey(key), true; strings.Contains(key, "{") {
+		if f.read.Key, err = backlogfile.ParseTemplate(key); err != nil {
+			return exitcode.Usagef(backlogfile.KeyHint, "%v", err)
+		}
+	}
+	if strings.Contains(key, "@row") {
+		a.console.Warn("note: with {@row} in the key, a row that has moved is appended again")
+	}
+	name := userfile.Label(f.path)
+	if info, err := os.Stat(f.path); err == nil && f.path != userfile.Standard {
+		whole, _ := filepath.Abs(f.path) // gives "." a name
+		name, f.isFolder = filepath.Base(whole), info.IsDir()
+	}
+	common.Key, common.Source = key, cmp.Or(common.Source, name)
+	file, err := a.readRows(ctx, f)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	skipped := a.noteSkipped(file.Skipped)
+	l := &load{app: a, file: file, flags: f, common: common, progress: a.console.NewProgressLine()}
+	if err = l.prepare(ctx); err == nil && !f.post.DryRun {
+		err = l.send(ctx)
+	}
+	if a.console.ShowProgress(""); err != nil {
+		if l.added > 0 {
+			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to append the rest", l.added+l.existing, file.Len())
+		}
+		return cli.Refused(err)
+	}
+	return l.report(skipped)
+}
+
+// noteSkipped prints one line for each reason, and returns the whole list for -o json.
+func (a *app) noteSkipped(all []backlogfile.Skipped) (list []render.Object) {
+	paths, warn := map[string][]string{}, map[string]func(string, ...any){}
+	for _, s := range all {
+		list = append(list, render.Obj("path", s.Path, "reason", s.Reason))
+		if paths[s.Reason], warn[s.Reason] = append(paths[s.Reason], render.Safe(s.Path)), a.console.Warn; s.Loss {
+			warn[s.Reason] = a.console.WarnOfLoss
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(paths)) {
+		warn[reason]("skipped (%s): %s", reason, firstFew(paths[reason]))
+	}
+	return list
+}
+
+func firstFew(names []string) string {
+	const few = 5
+	if len(names) <= few {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more, which -o json lists", strings.Join(names[:few], ", "), len(names)-few)
+}
+
+// report prints the counts, and in a dry run also the rows that are new.
+func (l *load) report(skipped []render.Object) error {
+	if slices.Sort(l.outdated); len(l.outdated) > 0 {
+		l.console.Warn("note: these entries have the same source but are no longer in the input; invalidate those that are wrong: %s", firstFew(l.outdated))
+	}
+	added, done := l.file.Len()-l.existing, l.file.Done.Len()
+	summary := render.Obj("dry_run", l.flags.post.DryRun, "rows", l.file.Len()+l.file.Repeated+done, "appended", added, "existing", l.existing,
+		"invalidated", l.invalidated, "repeated", l.file.Repeated, "done", done, "outdated", l.outdated, "skipped", skipped)
+	text := cli.CountOf(added, "row")
+	for i, n := range []int{l.existing, l.invalidated, l.file.Repeated, done} {
+		if n > 0 {
+			text += fmt.Sprintf([]string{"; %d already on the board", " (%d invalidated)", "; %d repeated in the input", "; %d left out as done"}[i], n)
+		}
+	}
+	if !l.flags.post.DryRun {
+		return l.console.Out.Print(render.View{Text: "appended " + text, Names: l.keys, Object: summary})
+	}
+	out := l.newRowStream("SOURCE", "KEY", "VALUE")
+	err := out.begin(summary, "entries")
+	for i := 0; i < l.file.Len() && err == nil; i++ {
+		var row *boardpb.Append
+		if row, err = l.row(i); err == nil && !l.onBoard[i] {
+			err = out.add(render.Obj("source", row.Source, "key", row.Key, "value", render.Raw(row.Value)), row.Key, row.Source, row.Key, string(row.Value))
+		}
+	}
+	if err = cmp.Or(err, out.end()); err == nil {
+		l.console.Warn("dry run: would append %s", text)
+	}
+	return err
+}

@@ -1,0 +1,238 @@
+package backlog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/backlogfile"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/system/concurrent"
+)
+
+// load appends the rows that the board lacks. It reads what their keys hold, and guards each transaction with the
+// versions that it has read. So it needs no record of earlier runs, and two loads at once add each row once.
+type load struct {
+	*app
+	file     *backlogfile.File
+	flags    fromFlags
+	common   *boardpb.Append // its source is the name of the input
+	board    *client.Board
+	keys     []string
+	progress *cli.ProgressLine
+
+	mu       sync.Mutex        // for reading several keys at once
+	versions map[string]uint64 // the newest that was read or written; 0 if the key is absent
+	onBoard  []bool            // by row
+	outdated []string          // the refs of entries that an earlier form of the input had
+
+	added, existing, invalidated int
+}
+
+func (l *load) row(i int) (*boardpb.Append, error) {
+	item, err := l.file.Item(i)
+	source := strings.TrimSuffix(strings.TrimSuffix(l.common.Source, "/")+"/"+item.GetSource(), "/")
+	if source = fmt.Sprintf("%s:%d", strings.ToValidUTF8(source, "\ufffd"), l.file.Line(i)); len(source) > state.MaxText {
+		const half = state.MaxText/2 - len("…")
+		source = strings.ToValidUTF8(source[:half]+"…"+source[len(source)-half:], "")
+	}
+	return &boardpb.Append{Key: item.GetKey(), Value: item.GetValue(), Source: source,
+		Summary: l.common.Summary, Cites: l.common.Cites, ForClaim: l.common.ForClaim, Keep: l.common.Keep}, err
+}
+
+// prepare checks every row, and finds those that the board has.
+func (l *load) prepare(ctx context.Context) (err error) {
+	if l.board, err = l.remote.Board(ctx); err != nil {
+		return err
+	}
+	check, err := l.newBacklogCheck(ctx, l.board)
+	if err != nil {
+		return err
+	}
+	l.versions, l.onBoard = map[string]uint64{}, make([]bool, l.file.Len())
+	sizes, pattern := make([]uint64, l.file.Len()), keyPattern{}
+	for i := range sizes {
+		row, err := l.row(i)
+		if err = cmp.Or(err, ctx.Err(), check.entry(row)); err != nil {
+			return refusedAt(row, err)
+		}
+		l.versions[row.Key], sizes[i] = 0, state.EntryBytes(&boardpb.Entry{Key: row.Key, Value: row.Value, Source: row.Source})
+		pattern.add(row.Key)
+	}
+	l.keys = slices.Sorted(maps.Keys(l.versions))
+	if err := l.catchUp(ctx, l.keysInUse(ctx, pattern.String())); err != nil {
+		return err
+	}
+	need := uint64(0)
+	for i, size := range sizes {
+		if !l.onBoard[i] {
+			need += size
+		}
+	}
+	// A full board drops old versions, so only the board can tell whether a smaller load fits.
+	if need > check.mostRoom && l.flags.post.WaitForRoom == 0 {
+		return cli.Refusal(boardpb.Code_CODE_LIMIT_BOARD_BYTES,
+			fmt.Sprintf("the new rows take %s, and there is room for at most %s, so nothing was appended", render.Bytes(need), render.Bytes(check.mostRoom)),
+			l.console.Hint("raise max_board_bytes with {board-settings}, or the cluster's limit with {memory-budget}"))
+	}
+	return l.remote.FillGenerations(ctx, &boardpb.Command{Op: &boardpb.Command_Append{Append: l.common}})
+}
+
+// entry refuses leased keys too, where the first row would post an item.
+func (c *backlogCheck) entry(row *boardpb.Append) error {
+	const otherKey = "choose a key such as findings/notes; {schema} shows the namespaces"
+	space := c.schema.Find(row.Key)
+	if space == nil {
+		return cli.Refusal(boardpb.Code_CODE_UNDECLARED_NAMESPACE, row.Key+" is in no namespace of the board", c.a.console.Hint(otherKey))
+	}
+	if space.Mode != boardpb.Mode_MODE_APPEND && space.Mode != boardpb.Mode_MODE_OWNED {
+		return cli.Refusal(boardpb.Code_CODE_WRONG_MODE, row.Key+" is in neither an append namespace nor an owned one", c.a.console.Hint(otherKey))
+	}
+	if code, _, why := board.CheckJSON(row.Value); why != "" {
+		return cli.Refusal(code, "the board does not take this JSON: "+why, "correct the row")
+	}
+	return c.size(space, row.Key, row.Value)
+}
+
+func refusedAt(row *boardpb.Append, err error) error {
+	if e, is := errors.AsType[*exitcode.Refused](err); is {
+		e.Result.Message, e.Result.FailedOp = row.Source+": "+e.Result.Message, nil
+	}
+	return err
+}
+
+// keysInUse saves a read for each of many new keys. A token may not reach their pattern, and then all are read.
+func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
+	for after := ""; len(l.keys) > cli.ListPage; {
+		page, _, err := l.board.List(ctx, pattern, cli.ListPage, after, client.ReadOptions{})
+		if err != nil {
+			break
+		}
+		for _, item := range page.Items {
+			if _, ours := l.versions[item.Key]; ours {
+				used = append(used, item.Key)
+			}
+		}
+		if after = page.Next; after == "" {
+			return used
+		}
+	}
+	return l.keys
+}
+
+// catchUp reads what some distinct keys have gained since they were last read or written.
+func (l *load) catchUp(ctx context.Context, keys []string) error {
+	return concurrent.Each(len(keys), state.MaxTxn, func(n int) error {
+		for known, before, more := uint64(0), uint64(0), true; more; {
+			page, _, err := l.board.History(ctx, keys[n], cli.ListPage, before, client.ReadOptions{})
+			if err != nil && !errors.Is(err, client.ErrNotFound) {
+				return err
+			}
+			l.mu.Lock()
+			if more = page.GetHasMore(); before == 0 {
+				known, l.versions[keys[n]] = l.versions[keys[n]], 0
+			}
+			for _, e := range page.GetEntries() { // newest first
+				if before = e.Version; !e.Deleted {
+					l.versions[e.Key] = max(l.versions[e.Key], e.Version)
+				}
+				if e.Deleted || e.Version <= known {
+					more = false
+					break
+				}
+				l.compare(e, page.Marks)
+			}
+			l.showProgress()
+			l.mu.Unlock()
+		}
+		return nil
+	})
+}
+
+func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
+	ref := fmt.Sprintf("%s@%d", e.Key, e.Version)
+	invalidated := slices.ContainsFunc(marks, func(m *boardpb.Mark) bool { return m.Invalidation != nil && strings.TrimPrefix(m.Ref, "kv:") == ref })
+	rest, sameName := strings.CutPrefix(e.Source, strings.TrimSuffix(l.common.Source, "/"))
+	switch i, found := l.file.Find(e.Key, e.Value); {
+	case found && !l.onBoard[i]:
+		if l.onBoard[i], l.existing = true, l.existing+1; invalidated {
+			l.invalidated++
+		}
+	case !found && !invalidated && sameName && strings.IndexAny(rest, ":/") == 0 && l.flags.path != userfile.Standard:
+		l.outdated = append(l.outdated, ref)
+	}
+}
+
+func (l *load) showProgress() {
+	l.progress.Update("%d of %d rows are on the board", l.added+l.existing, l.file.Len())
+}
+
+// batch makes a transaction of the next rows that the board lacks. It also returns their keys and the row behind them.
+func (l *load) batch(from, most int) (txn *boardpb.Txn, keys []string, next int, err error) {
+	txn, size := &boardpb.Txn{}, 0
+	for next = from; next < l.file.Len() && len(txn.Ops) < most; next++ {
+		if l.onBoard[next] {
+			continue
+		}
+		row, err := l.row(next)
+		if size += proto.Size(row); err != nil || size > userfile.MaxBytes/2 && len(txn.Ops) > 0 {
+			return txn, keys, next, err
+		}
+		if txn.Ops = append(txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: row}}); !slices.Contains(keys, row.Key) {
+			guard := &boardpb.Guard{Test: &boardpb.Guard_Absent{Absent: row.Key}}
+			if version := l.versions[row.Key]; version > 0 {
+				guard.Test = &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: row.Key, Version: version}}
+			}
+			keys, txn.Guards = append(keys, row.Key), append(txn.Guards, guard)
+		}
+	}
+	return txn, keys, next, nil
+}
+
+// send appends the rows in order. It halves a refused transaction to find the row at fault, which a hook does not name.
+func (l *load) send(ctx context.Context) error {
+	for from, most, lastWrite := 0, state.MaxTxn, time.Now(); ; l.showProgress() {
+		txn, keys, next, err := l.batch(from, most)
+		if err != nil || len(txn.Ops) == 0 {
+			return err
+		}
+		r, err := l.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}})
+		switch refused, isRefusal := errors.AsType[*exitcode.Refused](err); {
+		case err == nil:
+			for _, written := range r.Results {
+				l.versions[written.Key] = written.Version
+			}
+			for ; from < next; from++ {
+				l.onBoard[from] = true
+			}
+			l.added, most, lastWrite = l.added+len(txn.Ops), min(most+1, state.MaxTxn), time.Now()
+		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE:
+		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
+			err = l.catchUp(ctx, keys)
+		case len(txn.Ops) > 1:
+			most, err = len(txn.Ops)/2, nil
+		case refused.Result.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && time.Since(lastWrite) < l.flags.post.WaitForRoom:
+			err = concurrent.Sleep(ctx, min(time.Second, l.flags.post.WaitForRoom))
+		default:
+			err = refusedAt(txn.Ops[0].GetAppend(), err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

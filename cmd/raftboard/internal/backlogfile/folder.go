@@ -1,0 +1,168 @@
+package backlogfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"raftboard/cmd/raftboard/internal/gitrepo"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/workpath"
+)
+
+// partBytes bounds one value. It does not follow a board's limit, or a new limit would make new values of an old file.
+const partBytes = boardpb.DefaultValueBytes
+
+// Skipped is a file or folder that ReadFolder left out.
+type Skipped struct {
+	Path, Reason string
+	Loss         bool // it may hold text that the user wanted
+}
+
+// ReadFolder makes an item of each text file below dir, or several of a long one. An item's source is the file's
+// path within dir, which is also the only column.
+func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
+	r := newReader(opts, usualLimits())
+	r.file.Format = "text files"
+	if opts.Format != "" || opts.HeaderLine > 0 {
+		return nil, errorAt(0, "to read the rows of a file, name that file", "--format and --header-line do not apply to a folder")
+	}
+	_, badEncoding := r.encodingOf("", survey{})
+	dir, badPath := filepath.Abs(dir)
+	root, err := filepath.EvalSymlinks(dir)
+	if err := cmp.Or(badEncoding, badPath, err, r.checkOptions(), r.locate(0, []string{"path"}), r.checkColumns(0)); err != nil {
+		return nil, err
+	}
+	top, inRepository := workpath.TopAbove(root)
+	if !inRepository || opts.NoIgnore {
+		top = ""
+	} else if ignored, _ := gitrepo.Ignored(ctx, top, root, "."); ignored["."] { // readDir reports a failure
+		top = "" // the user has asked for this folder by name, so only its own rules apply
+	}
+	if err := r.readDir(ctx, root, ".", top); err != nil {
+		r.file.Close()
+		return nil, err
+	}
+	return r.result(), nil
+}
+
+// readDir reads one folder below root. Git's rules begin at top, which is "" until there are any.
+func (r *reader) readDir(ctx context.Context, root, within, top string) error {
+	dir := filepath.Join(root, within)
+	entries, err := os.ReadDir(dir)
+	if err != nil && within == "." {
+		return err
+	} else if err != nil {
+		r.skip("unreadable", true)
+	}
+	names, ignored := make([]string, len(entries)), map[string]bool{}
+	for i, entry := range entries {
+		if names[i] = entry.Name(); names[i] == ".git" || names[i] == ".gitignore" && top == "" {
+			top = dir
+		}
+	}
+	if top != "" && !r.opts.NoIgnore {
+		if ignored, err = gitrepo.Ignored(ctx, top, dir, names...); err != nil {
+			return errorAt(0, "install git or mend the repository; or add --no-ignore to read the ignored files too", "git cannot tell which files it ignores: %v", err)
+		}
+	}
+	for _, entry := range entries {
+		name, path := filepath.Join(within, entry.Name()), filepath.Join(dir, entry.Name())
+		r.path = strings.ToValidUTF8(filepath.ToSlash(name), "\ufffd")
+		switch err = ctx.Err(); {
+		case strings.HasPrefix(entry.Name(), "."):
+			r.skip("hidden", false)
+		case ignored[entry.Name()]:
+			r.skip("ignored by Git", false)
+		case entry.Type()&fs.ModeSymlink != 0:
+			r.skip(kindOfLink(root, path), false)
+		case entry.IsDir():
+			err = r.readDir(ctx, root, name, top)
+		case !entry.Type().IsRegular():
+			r.skip("not a regular file", false)
+		default:
+			err = r.addParts(r.textOf(path))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reader) skip(reason string, loss bool) {
+	r.file.Skipped = append(r.file.Skipped, Skipped{r.path, reason, loss})
+}
+
+// kindOfLink says why a link is not followed. A target inside the folder is read or skipped under its own name.
+func kindOfLink(root, path string) string {
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return "broken link"
+	}
+	if within, _ := filepath.Rel(root, target); filepath.IsLocal(within) {
+		return "link within the folder"
+	}
+	return "link that leads outside"
+}
+
+// textOf decodes a file as Read would. It returns "" for one that it skips.
+func (r *reader) textOf(path string) string {
+	if info, err := os.Stat(path); err == nil && info.Size() > int64(r.limits.rowBytes) {
+		r.skip("larger than "+render.Bytes(uint64(r.limits.rowBytes)), true)
+		return ""
+	}
+	data, unreadable := os.ReadFile(path)
+	one := newReader(Options{}, r.limits)
+	defer one.closeSpools()
+	raw := one.newSpool()
+	raw.Append(data)
+	found := surveyOf(one.windowOn(raw))
+	if found.invalid+found.nul > 0 { // a folder may have files in UTF-8 beside older ones
+		one.opts.Encoding = r.opts.Encoding
+	}
+	decoded, err := one.decode(one.windowOn(raw), found)
+	switch text := strings.TrimRight(decoded.slice(decoded.at, decoded.end), "\n"); {
+	case errors.Join(unreadable, one.diskErr) != nil:
+		r.skip("unreadable", true)
+	case strings.ContainsAny(text, "\x00\x01\x02\x03\x04\x05\x06"), strings.HasPrefix(text, "%PDF-"):
+		r.skip("binary", false)
+	case err != nil:
+		r.skip("unknown encoding; name it with --encoding", true)
+	case strings.TrimSpace(text) == "":
+		r.skip("empty", false)
+	default:
+		for _, note := range one.file.Losses {
+			r.noteLoss("%s: %s", quote(r.path), note)
+		}
+		return text
+	}
+	return ""
+}
+
+// addParts cuts a long text behind a paragraph, a line or a word, if one ends in the second half of a part.
+func (r *reader) addParts(text string) error {
+	for line := 1; text != ""; {
+		end := min(len(text), partBytes)
+		for end < len(text) && !utf8.RuneStart(text[end]) || len(render.AppendString(nil, text[:end])) > partBytes {
+			end -= 1 + end/64
+		}
+		for _, gap := range []string{"\n\n", "\n", " "} {
+			if at := strings.LastIndex(text[:end], gap); end < len(text) && at > end/2 {
+				end = at + len(gap)
+				break
+			}
+		}
+		if err := r.add(line, render.AppendString(nil, text[:end]), []string{r.path}); err != nil {
+			return err
+		}
+		line, text = line+strings.Count(text[:end], "\n"), text[end:]
+	}
+	return nil
+}
