@@ -25,6 +25,8 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
+const batchesAtOnce = 8
+
 // load appends the rows that the board lacks. It reads what their keys hold, and guards each transaction with the
 // versions that it has read. So it needs no record of earlier runs, and two loads at once add each row once.
 type load struct {
@@ -182,54 +184,74 @@ func (l *load) showProgress() {
 	l.progress.Update("%d of %d rows are on the board", l.added+l.existing, l.file.Len())
 }
 
-// batch makes a transaction of the next rows that the board lacks. It also returns their keys and the row behind them.
-func (l *load) batch(from, most int) (txn *boardpb.Txn, keys []string, next int, err error) {
-	txn, size := &boardpb.Txn{}, 0
-	for next = from; next < l.file.Len() && len(txn.Ops) < most; next++ {
-		if l.onBoard[next] {
+// batch is one transaction.
+type batch struct {
+	txn    boardpb.Txn
+	rows   []int
+	bytes  int
+	result *boardpb.Result
+}
+
+// nextBatches takes at most so many of the rows that the board lacks. No two batches share a key, so they can be sent at once.
+func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err error) {
+	b, batchOf := &batch{}, map[string]*batch{}
+	for i := from; i < l.file.Len() && most > 0 && len(all) <= batchesAtOnce; i++ {
+		if l.onBoard[i] {
 			continue
 		}
-		row, err := l.row(next)
-		if size += proto.Size(row); err != nil || size > userfile.MaxBytes/2 && len(txn.Ops) > 0 {
-			return txn, keys, next, err
+		row, err := l.row(i)
+		if b.bytes += proto.Size(row); b.bytes > userfile.MaxBytes/2 || len(b.rows) == state.MaxTxn {
+			b = &batch{bytes: proto.Size(row)}
 		}
-		if txn.Ops = append(txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: row}}); !slices.Contains(keys, row.Key) {
+		if err != nil || cmp.Or(batchOf[row.Key], b) != b {
+			return all, keys, err
+		}
+		if batchOf[row.Key] == nil {
 			guard := &boardpb.Guard{Test: &boardpb.Guard_Absent{Absent: row.Key}}
 			if version := l.versions[row.Key]; version > 0 {
 				guard.Test = &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: row.Key, Version: version}}
 			}
-			keys, txn.Guards = append(keys, row.Key), append(txn.Guards, guard)
+			batchOf[row.Key], keys, b.txn.Guards = b, append(keys, row.Key), append(b.txn.Guards, guard)
 		}
+		if most--; len(b.rows) == 0 {
+			all = append(all, b)
+		}
+		b.rows, b.txn.Ops = append(b.rows, i), append(b.txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: row}})
 	}
-	return txn, keys, next, nil
+	return all, keys, nil
 }
 
-// send appends the rows in order. It halves a refused transaction to find the row at fault, which a hook does not name.
+// send appends the rows of each key in order. After a refusal it sends half as many, to find the row at fault,
+// which a hook does not name.
 func (l *load) send(ctx context.Context) error {
-	for from, most, lastWrite := 0, state.MaxTxn, time.Now(); ; l.showProgress() {
-		txn, keys, next, err := l.batch(from, most)
-		if err != nil || len(txn.Ops) == 0 {
+	const rowsAtOnce = batchesAtOnce * state.MaxTxn
+	for from, most, lastWrite := 0, rowsAtOnce, time.Now(); ; l.showProgress() {
+		batches, keys, err := l.nextBatches(from, most)
+		if err != nil || len(batches) == 0 {
 			return err
 		}
-		r, err := l.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}})
+		err = concurrent.Each(len(batches), len(batches), func(n int) (err error) {
+			batches[n].result, err = l.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: &batches[n].txn}})
+			return err
+		})
+		for _, b := range batches {
+			for n, written := range b.result.GetResults() {
+				l.versions[written.Key], l.onBoard[b.rows[n]], l.added = written.Version, true, l.added+1
+			}
+		}
+		from = batches[0].rows[0]
 		switch refused, isRefusal := errors.AsType[*exitcode.Refused](err); {
 		case err == nil:
-			for _, written := range r.Results {
-				l.versions[written.Key] = written.Version
-			}
-			for ; from < next; from++ {
-				l.onBoard[from] = true
-			}
-			l.added, most, lastWrite = l.added+len(txn.Ops), min(most+1, state.MaxTxn), time.Now()
+			most, lastWrite = min(most+1, rowsAtOnce), time.Now()
 		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE:
 		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 			err = l.catchUp(ctx, keys)
-		case len(txn.Ops) > 1:
-			most, err = len(txn.Ops)/2, nil
+		case most > 1:
+			most, err = (len(batches[0].rows)+1)/2, nil
 		case refused.Result.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && time.Since(lastWrite) < l.flags.post.WaitForRoom:
 			err = concurrent.Sleep(ctx, min(time.Second, l.flags.post.WaitForRoom))
 		default:
-			err = refusedAt(txn.Ops[0].GetAppend(), err)
+			err = refusedAt(batches[0].txn.Ops[0].GetAppend(), err)
 		}
 		if err != nil {
 			return err

@@ -3,7 +3,6 @@ package backlogfile
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -40,10 +39,11 @@ func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
 		return nil, err
 	}
 	top, inRepository := workpath.TopAbove(root)
-	if !inRepository || opts.NoIgnore {
+	if !inRepository || opts.NoIgnore || top == root {
 		top = ""
-	} else if ignored, _ := gitrepo.Ignored(ctx, top, root, "."); ignored["."] { // readDir reports a failure
-		top = "" // the user has asked for this folder by name, so only its own rules apply
+	} else if ignored, _ := gitrepo.Ignored(ctx, top, filepath.Dir(root), filepath.Base(root)); ignored[filepath.Base(root)] { // readDir reports a failure
+		top = ""
+		r.note("Git ignores this folder, but you have named it, so only the rules inside it apply")
 	}
 	if err := r.readDir(ctx, root, ".", top); err != nil {
 		r.file.Close()
@@ -128,8 +128,8 @@ func (r *reader) textOf(path string) string {
 		one.opts.Encoding = r.opts.Encoding
 	}
 	decoded, err := one.decode(one.windowOn(raw), found)
-	switch text := strings.TrimRight(decoded.slice(decoded.at, decoded.end), "\n"); {
-	case errors.Join(unreadable, one.diskErr) != nil:
+	switch text := strings.TrimRight(decoded.slice(decoded.at, decoded.end), " \t\n"); {
+	case cmp.Or(unreadable, one.diskErr) != nil:
 		r.skip("unreadable", true)
 	case strings.ContainsAny(text, "\x00\x01\x02\x03\x04\x05\x06"), strings.HasPrefix(text, "%PDF-"):
 		r.skip("binary", false)
