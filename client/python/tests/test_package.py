@@ -49,7 +49,7 @@ def test_it_installs_without_an_index_and_runs_the_first_examples_of_the_manual(
     assert (site / "raftboard/py.typed").exists()
     page = (ROOT / "docs/python.md").read_text()
     examples = re.findall(r"```python\n([^`]*)```\n```text\n([^`]*)```", page.partition("## Connect")[0])
-    assert len(examples) == 3
+    assert len(examples) == 4
     variables = {"RAFTBOARD_URL": options["url"], "RAFTBOARD_BOARD": options["board"], "RAFTBOARD_TIMEOUT": "1m"}
     for code, output in examples:  # -S leaves only the standard library beside the package.
         assert run(sys.executable, "-S", "-c", code, cwd=tmp_path, PYTHONPATH=str(site), **variables) == output

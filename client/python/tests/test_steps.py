@@ -1,0 +1,165 @@
+"""A later attempt resumes after the steps that are stored."""
+
+import asyncio
+import logging
+import threading
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+import pytest
+
+import raftboard
+from raftboard import _steps
+from raftboard._engine import BlockingRunner, drive
+
+THRICE = {"until_empty": True, "max_attempts": 3, "retry_after": 0}
+
+
+@dataclass
+class Plan:
+    parts: tuple[str, ...]
+
+
+@pytest.fixture(autouse=True)
+def item(board):
+    board.post("claims/a", 1)
+
+
+def never():
+    pytest.fail("the step ran")
+
+
+def stored(board):
+    return {step.name: step.value for step in board.steps("claims/a")}
+
+
+@contextmanager
+def once_a_step_waits(action):
+    def hear(record):
+        if "waits for the board" in record.msg:
+            action()
+        return True
+
+    logging.getLogger("raftboard").addFilter(hear)
+    try:
+        yield
+    finally:
+        logging.getLogger("raftboard").removeFilter(hear)
+
+
+def test_every_attempt_sees_the_same_values(board, bob):
+    for client, plan, nothing in (board, lambda: Plan(("a",)), lambda: None), (bob, never, never):
+        with client.claim("claims/a") as lease:
+            assert lease.step("plain", plan) == {"parts": ["a"]}
+            assert lease.step("typed", plan, returns=Plan) == Plan(("a",))
+            assert lease.step("ä, /?&=+%", nothing) is None
+    assert [(step.name, step.generation) for step in board.steps("claims/a", prefix="t")] == [("typed", 1)]
+
+
+def test_an_async_step_takes_any_function(board, options):
+    async def one():
+        return 1
+
+    async def job(lease):
+        functions = [one, lambda: asyncio.ensure_future(one()), lambda: 1] if lease.attempt == 1 else [never] * 3
+        values = await asyncio.gather(*map(lease.step, "abc", functions))
+        return sum(values) // (lease.attempt - 1)
+
+    asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", job, **THRICE))
+    assert board.get("claims/a").value == 3 and stored(board) == {}
+
+
+def test_a_step_that_goes_wrong_stores_nothing(board):
+    with board.claim("claims/a") as lease:
+        with pytest.raises(ZeroDivisionError):
+            lease.step("a", lambda: 1 / 0)
+        with pytest.raises(TypeError, match="does not fit"):
+            lease.step("a", lambda: "text", returns=Plan)
+        with pytest.raises(TypeError, match="lambda"):
+            lease.step("a", 1)
+        assert stored(board) == {}
+        lease.step("a", lambda: 1)
+        with pytest.raises(TypeError, match="forget_steps"):
+            lease.step("a", never, returns=Plan)
+        for name in "", "a\n", "x" * 257:
+            with pytest.raises(raftboard.Error, match="bad_request"):
+                lease.step(name, never)
+
+
+def test_a_fenced_worker_neither_stores_nor_starts_a_step(board):
+    with pytest.raises(raftboard.LeaseLost), board.claim("claims/a") as lease:
+        with pytest.raises(raftboard.LeaseLost):
+            lease.step("a", lambda: board.cancel("claims/a").changed)
+        assert lease.cancelled
+        lease.step("b", never)
+    assert stored(board) == {}
+
+
+@pytest.mark.parametrize(
+    ("make", "reason"), [(object, "JSON"), (lambda: "x" * 2000, "too_large"), (lambda: "x" * (5 << 20), "too_large")]
+)
+@pytest.mark.parametrize("way", ["work", "claim", "task group"])
+def test_a_step_that_cannot_be_stored_is_paid_for_once(board, options, configure, make, reason, way):
+    async def grouped(lease):
+        async with asyncio.TaskGroup() as group:
+            group.create_task(lease.step("a", make))
+
+    configure("max_value_bytes=1024")
+    with pytest.raises((TypeError, raftboard.Error)):
+        if way == "work":
+            board.work("claims/*", lambda lease: lease.step("a", make), **THRICE)
+        elif way == "claim":
+            with board.claim("claims/a") as lease:
+                lease.step("a", make)
+        else:
+            asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", grouped, **THRICE))
+    [row] = board.claims(state="parked")
+    assert row["attempts"] == 1 and reason in row["reason"]
+
+
+def test_such_a_step_parks_only_its_own_item_of_a_batch(board):
+    makers = {1: iter(["fine"]).__next__, 2: object}
+    board.post("claims/b", 2)
+    with pytest.raises(raftboard.Stuck):
+        board.work_batch(
+            "claims/*", lambda leases: [one.step("a", makers[one.input]) for one in leases], size=2, **THRICE
+        )
+    assert [(row["key"], row["attempts"]) for row in board.claims(state="parked")] == [("claims/b", 1)]
+
+
+@pytest.mark.parametrize(("forget", "left"), [(False, {"a": 1}), (True, {})])
+def test_a_retry_can_forget_the_steps(board, forget, left):
+    with board.claim("claims/a") as lease:
+        lease.step("a", lambda: 1)
+        lease.fail("no", park=True)
+    assert board.retry("claims/a", forget_steps=forget) and stored(board) == left
+
+
+def test_a_step_outlasts_an_outage(board, connect, relay):
+    client = connect(url=relay.url, timeout=1)
+    with once_a_step_waits(lambda: setattr(relay, "cut_off", False)), client.claim("claims/a") as lease:
+        lease.step("a", lambda: setattr(relay, "cut_off", True))
+    assert stored(board) == {"a": None}
+
+
+def test_a_full_board_costs_no_attempt(board, configure):
+    def job(lease):
+        for n in range(40):
+            lease.step(str(n), lambda: "x" * 60_000)
+
+    configure("max_board_bytes=1MiB")
+    with pytest.raises(raftboard.StopWork, match="no room"):
+        board.work("claims/*", job, **THRICE)
+    with once_a_step_waits((stop := threading.Event()).set):
+        assert board.work("claims/*", job, stop=stop).postponed == 1
+    with once_a_step_waits(lambda: configure("max_board_bytes=8MiB")), board.claim("claims/a", wait=30) as lease:
+        job(lease)
+        assert lease.attempt == 1 and len(stored(board)) == 40
+
+
+def test_many_steps_are_read_in_pages(board):
+    names, run = [f"{n:04}" for n in range(1250)], BlockingRunner()
+    with board.claim("claims/a") as lease:
+        for part in range(5):
+            drive(run(_steps.store(lease._held, dict.fromkeys(names[part::5], b"1"))))
+        assert [row["name"] for row in drive(run(_steps.read(lease._held)))] == names == list(stored(board))
