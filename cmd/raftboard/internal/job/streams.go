@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"raftboard/cmd/raftboard/render"
-	"raftboard/client"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -44,7 +43,7 @@ func resultOf(stdout []byte, text bool) ([]byte, error) {
 		return nil, nil
 	}
 	if !utf8.Valid(stdout) || bytes.IndexByte(stdout, 0) >= 0 {
-		return nil, client.Permanent(errNotText)
+		return nil, errNotText
 	}
 	document := bytes.Trim(bytes.TrimPrefix(stdout, []byte("\ufeff")), " \t\r\n")
 	if code, _, _ := board.CheckJSON(document); !text && code == boardpb.Code_CODE_UNSPECIFIED {

@@ -78,7 +78,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Steer the work in a queue", "cancel failures retry edit queue unpark reopen purge"},
 		{"Read and write keys", "get set list delete txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
-		{"Hold a lease from a script", "run claim complete fail release heartbeat loop needs progress"},
+		{"Hold a lease from a script", "run claim complete fail release heartbeat loop needs progress step steps"},
 		{"Send messages and lock files", "who send inbox lock unlock locks"},
 		{"Coordinate a team of agents", "transcript files phase wait member execution"},
 		{"Manage boards", "board schema stats"},

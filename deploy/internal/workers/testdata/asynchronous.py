@@ -1,7 +1,7 @@
 import asyncio
 import sys
 
-from blocking import ask
+from blocking import ask, stop
 
 import raftboard
 
@@ -11,4 +11,4 @@ async def job(lease):
     return await asyncio.to_thread(ask, f"{lease.input}/result?{''.join(answers)}")
 
 
-asyncio.run(raftboard.AsyncBoard().work(sys.argv[1], job, ttl=int(sys.argv[2])))
+asyncio.run(raftboard.AsyncBoard().work(sys.argv[1], job, ttl=int(sys.argv[2]), max_attempts=3, stop=stop))

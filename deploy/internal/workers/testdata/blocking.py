@@ -1,4 +1,6 @@
+import signal
 import sys
+import threading
 from urllib.request import urlopen
 
 import raftboard
@@ -14,5 +16,7 @@ def job(lease):
     return ask(f"{lease.input}/result?{''.join(answers)}")
 
 
+stop = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: (stop.set(), print("stopping", flush=True)))
 if __name__ == "__main__":
-    raftboard.Board().work(sys.argv[1], job, ttl=int(sys.argv[2]))
+    raftboard.Board().work(sys.argv[1], job, ttl=int(sys.argv[2]), max_attempts=3, stop=stop)
