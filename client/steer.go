@@ -80,7 +80,8 @@ type RetryOptions struct {
 	// Dependents also redoes the done and held items that used a result which is sent back, directly or through others.
 	// That includes earlier results of the named items, whatever their status is now. It needs feature level 4.
 	Dependents bool
-	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. It needs feature level 5.
+	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. Without statuses, it also takes the
+	// items that wait in the queue. It needs feature level 5.
 	ForgetSteps bool
 }
 

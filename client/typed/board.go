@@ -24,21 +24,20 @@ type Board struct {
 // Connect opens the board that RAFTBOARD_BOARD names, or the default one. It finds the cluster by the first of these:
 //
 //  1. The saved login that RAFTBOARD_PROFILE names, or else the login string in RAFTBOARD_LOGIN.
-//  2. RAFTBOARD_ENDPOINTS with the credential and the certificates of the other variables, as in a job of raftboard work.
-//  3. The current saved login.
+//  2. A credential and certificates in RAFTBOARD_TOKEN, RAFTBOARD_CACERT and so on, as in a job of raftboard work.
+//  3. The current saved login, unless RAFTBOARD_ENDPOINTS names other nodes on loopback.
 //  4. The address of raftboard dev.
 //
-// RAFTBOARD_ENDPOINTS, RAFTBOARD_TOKEN and RAFTBOARD_TOKEN_FILE also replace their part of a login.
+// RAFTBOARD_ENDPOINTS replaces the addresses. Connect refuses to mix a login with the variables of another
+// credential or authority, because a token could then reach the wrong cluster.
 func Connect(ctx context.Context) (*Board, error) {
-	cfg, err := findLogin(ctx)
+	endpoints := strings.Fields(strings.ReplaceAll(variable("ENDPOINTS"), ",", " "))
+	cfg, err := findLogin(ctx, endpoints)
 	if err != nil {
 		return nil, err
 	}
-	if endpoints := variable("ENDPOINTS"); endpoints != "" {
-		cfg.Endpoints = strings.Fields(strings.ReplaceAll(endpoints, ",", " "))
-	}
-	if token, file := variable("TOKEN"), variable("TOKEN_FILE"); token+file != "" {
-		cfg.Token, cfg.TokenFile = token, file
+	if len(endpoints) > 0 {
+		cfg.Endpoints = endpoints
 	}
 	if timeout := variable("TIMEOUT"); timeout != "" {
 		if cfg.Timeout, err = time.ParseDuration(timeout); err != nil {
@@ -57,23 +56,40 @@ func Connect(ctx context.Context) (*Board, error) {
 
 func variable(name string) string { return strings.TrimSpace(os.Getenv("RAFTBOARD_" + name)) }
 
-func findLogin(ctx context.Context) (cfg client.Config, err error) {
-	name, endpoints := variable("PROFILE"), variable("ENDPOINTS")
-	if login := variable("LOGIN"); name == "" && login != "" {
+func findLogin(ctx context.Context, endpoints []string) (cfg client.Config, err error) {
+	store, named, login := profile.UserStore(), variable("PROFILE"), variable("LOGIN")
+	own := variable("TOKEN")+variable("TOKEN_FILE")+variable("CERT")+variable("CACERT")+variable("SERVER_NAME") != ""
+	if named == profile.None || named+login == "" && own && len(endpoints) > 0 {
+		return withoutLogin(endpoints)
+	}
+	name, err := store.Selected(named)
+	switch {
+	case own && name+login != "":
+		return cfg, errors.New("there is a login, and variables such as RAFTBOARD_TOKEN or RAFTBOARD_CACERT too: unset them, or set RAFTBOARD_PROFILE=none")
+	case named == "" && login != "":
 		return client.LoginConfig(ctx, login)
+	case err != nil:
+		return cfg, err
 	}
-	if name != "" || endpoints == "" {
-		if name, err = profile.UserStore().Selected(name); err != nil {
-			return cfg, err
-		} else if name != "" {
-			return client.ProfileConfig(name)
-		}
+	if p, err := store.Read(name); name == "" || named == "" && err == nil && len(endpoints) > 0 && p.IsLocalTrial(endpoints) {
+		return withoutLogin(endpoints)
 	}
-	if endpoints == "" && variable("URL") != "" {
+	return client.ProfileConfig(name)
+}
+
+func withoutLogin(endpoints []string) (client.Config, error) {
+	cfg := client.DefaultConfig()
+	if len(endpoints) == 0 && variable("URL") != "" {
 		return cfg, errors.New("RAFTBOARD_URL names an HTTP port, which Go does not use: set RAFTBOARD_ENDPOINTS too, or run `raftboard login`")
 	}
-	cfg = client.DefaultConfig()
-	cfg.Endpoints = []string{"127.0.0.1:8970"}
+	cfg.Endpoints, cfg.Token, cfg.TokenFile = []string{"127.0.0.1:8970"}, variable("TOKEN"), variable("TOKEN_FILE")
+	if owner, found := profile.Owner(cfg.TokenFile); found { // a worker has passed its login on, and a later one may have replaced it
+		for pin := range strings.SplitSeq(os.Getenv(profile.PinVariable), ",") {
+			if err := owner.CheckPin(pin); err != nil {
+				return cfg, err
+			}
+		}
+	}
 	paths, server := certs.Paths{CA: variable("CACERT"), Cert: variable("CERT"), Key: variable("KEY_FILE")}, variable("SERVER_NAME")
 	if paths != (certs.Paths{}) || server != "" {
 		files, err := certs.OpenClient(paths)

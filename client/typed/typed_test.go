@@ -151,4 +151,9 @@ func TestConnectFollowsTheVariablesAndDoesNotGuess(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	wantError(t, board.Close(), nil)
+	t.Setenv("RAFTBOARD_PROFILE", "work")
+	t.Setenv("RAFTBOARD_TOKEN", "rbt_of_another_cluster")
+	if _, err := typed.Connect(t.Context()); err == nil || !strings.Contains(err.Error(), "unset them") {
+		t.Errorf("a login with another token: %v", err)
+	}
 }

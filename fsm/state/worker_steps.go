@@ -74,6 +74,18 @@ func (x *Txn) eachStep(key, from string, each func(id string, v *boardpb.JobStep
 	})
 }
 
+// firstStep is nil if an item has no steps, or if they are being dropped.
+func (x *Txn) firstStep(key string) (step *boardpb.JobStep) {
+	x.eachStep(key, "", func(id string, _ *boardpb.JobStep) bool { step, _ = lookup(x, jobStepTable, id); return false })
+	if x.followUp(stepsLeft, key) != nil {
+		return nil
+	}
+	return step
+}
+
+// HasSteps tells whether ForgetSteps would drop any.
+func (x *Txn) HasSteps(key string) bool { return x.firstStep(key) != nil }
+
 // ForgetSteps makes the next attempt at an item start afresh.
 func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 	if !isEmpty(x, jobStepTable) {
@@ -123,8 +135,8 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 // hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. Every grant
 // asks this, so all of those steps rest on the same results.
 func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
-	var step *boardpb.JobStep
-	if x.eachStep(l.Key, "", func(_ string, v *boardpb.JobStep) bool { step = v; return false }); step == nil {
+	step := x.firstStep(l.Key)
+	if step == nil {
 		return false
 	}
 	for _, entry := range slices.Concat(l.Needs, l.After) {

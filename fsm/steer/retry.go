@@ -27,17 +27,31 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, afresh: op.ForgetSteps, entered: map[string]bool{},
 		dependents: op.Dependents, found: map[string]bool{}, exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
 	r.anyStatus = op.Dependents // an earlier step or command may have sent the result back
+	if r.afresh && (!r.single() || r.onlyForgets(x.Lease(op.Items.Pattern))) {
+		r.anyStatus = true
+	}
 	if x.AtLevel(state.Level5) {
 		r.ownItem = board.OriginOfWork(x).Item
 	}
 	if r.upToRev == 0 {
 		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
 	}
-	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(l *boardpb.Lease) bool { return op.Dependents && r.mayChange(l) })
+	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(l *boardpb.Lease) bool { return (op.Dependents || r.onlyForgets(l)) && r.mayChange(l) })
+}
+
+// onlyForgets tells an item that is in the queue already, so that the retry only drops its steps.
+func (r retrier) onlyForgets(l *boardpb.Lease) bool {
+	return r.afresh && len(r.items.Statuses) == 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE && r.x.HasSteps(l.Key)
 }
 
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
 	goesBack := r.selects(l)
+	if r.onlyForgets(l) {
+		if r.tally.Changed++; !r.items.DryRun {
+			r.changes++
+			r.x.ForgetSteps(l)
+		}
+	}
 	if goesBack {
 		if !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single() && !r.retryPrerequisites(l) {
 			return false, nil

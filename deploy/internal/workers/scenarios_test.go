@@ -94,7 +94,7 @@ func (s *stage) judge(w *worker) {
 }
 
 func replaceWorkers(s *stage) {
-	login := s.login("bob")
+	login := append(s.login("bob"), "RAFTBOARD_ENDPOINTS="+s.cluster.Nodes[1].GRPC) // naming a node keeps the login
 	for _, w := range s.workers {
 		w.kill()
 	}

@@ -44,12 +44,13 @@ func retryItems(q *request, in *struct {
 	steeredItems
 	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
 	Dependents bool   `json:"dependents,omitempty" doc:"Also redo the done and held items that used a result which is or was sent back. The default status is then parked."`
-	Afresh     bool   `json:"forget_steps,omitempty" doc:"Drop the stored steps of the items, so that they run all again. The default status is then parked."`
+	Afresh     bool   `json:"forget_steps,omitempty" doc:"Drop the stored steps of the items, so that they run all again. Without a status, this takes the parked items and those that wait."`
 }) (jsonform.Object, error) {
-	if (in.Dependents || in.Afresh) && in.Status == nil {
+	if in.Dependents && !in.Afresh && in.Status == nil {
 		in.Status = oneOrMore{"parked"}
 	}
 	switch {
+	case in.Status == nil && in.Afresh:
 	case in.Status == nil && (in.Note != "" || in.Keys != nil):
 		return nil, badRequest("status", addStatus, "note and keys need a status")
 	case in.Status == nil:

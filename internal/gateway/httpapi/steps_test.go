@@ -33,7 +33,8 @@ func TestStepsAreFoundByNameAndInPages(t *testing.T) {
 		c.call(409, read, "").want(`{"your_lease":{"cause":"cancelled"}}`)
 		c.call(409, store, `{"forget":["a"]}`)
 		c.call(200, "GET /steps/claims/a?name=a", "").want(`{"steps":[{"name":"a"}]}`)
-		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled","forget_steps":true}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled"}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/a","forget_steps":true}`).want(`{"changed":1}`)
 		c.call(200, "GET /steps/claims/a", "").want(`{"steps":[]}`)
 	})
 }

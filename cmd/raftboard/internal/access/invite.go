@@ -141,7 +141,7 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 	a.console.Warn("The string is for the cluster at %s, reached %s.", strings.Join(nodes, ", "), a.signedInBy())
 	a.console.Warn("%s", next)
 	a.console.Warn("Keep the string secret. It %s. To revoke it, run: %s", expiry, strings.TrimSuffix(a.console.Hint("{token-revoke}"), "ID")+made.ID)
-	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, func(addr string) bool { return !cli.IsLoopback(addr) }) {
+	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, func(addr string) bool { return !profile.IsLoopback(addr) }) {
 		a.console.Warn("note: the string names %s, so it works only on the nodes' machine; --address names others", strings.Join(made.Endpoints, ", "))
 	}
 	if len(f.addresses) > 0 {

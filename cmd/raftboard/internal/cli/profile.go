@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"errors"
-	"net"
 	"slices"
 	"strings"
 
@@ -102,7 +101,7 @@ func (g *Globals) useProfile() error {
 	if err = cmp.Or(err, p.CheckPin(g.Profile)); err != nil {
 		return err
 	}
-	if !named && hasEndpoints && isLocalTrial(g.Endpoints, p.Endpoints) {
+	if !named && hasEndpoints && p.IsLocalTrial(g.Endpoints) {
 		g.login.withheld = "the profile " + name + " was not used, because the endpoints are on loopback; --profile " + name + " uses it there too"
 		return nil
 	}
@@ -125,17 +124,6 @@ func (g *Globals) useProfile() error {
 		g.TokenFile = p.TokenFile()
 	}
 	return nil
-}
-
-// isLocalTrial recognizes the endpoints of raftboard dev, whose scripts must go on working after a login.
-func isLocalTrial(endpoints, ofProfile []string) bool {
-	return !slices.ContainsFunc(endpoints, func(addr string) bool { return !IsLoopback(addr) || slices.Contains(ofProfile, addr) })
-}
-
-// IsLoopback tells whether an endpoint means the caller's own machine.
-func IsLoopback(endpoint string) bool {
-	host, _, err := net.SplitHostPort(endpoint)
-	return err == nil && (host == "" || host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
 // WinningVariables lists the variables that are set and take the place of a profile's settings.

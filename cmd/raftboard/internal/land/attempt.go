@@ -346,7 +346,7 @@ func (a *attempt) putOff(ctx context.Context, problem error) error {
 func (a *attempt) place() Place {
 	dir := filepath.Join(a.tree.Dir, a.clone.subdir)
 	_ = os.MkdirAll(dir, 0o777) // if that fails, so does the start of the command
-	return Place{Dir: dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir})}
+	return Place{Dir: dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir, "RAFTBOARD_WORK_TREE=" + a.tree.Dir})}
 }
 
 func (b *Branch) limited(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -29,7 +30,8 @@ func (a *app) stepCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...]", Short: "Run a part of a job once, however often its item is tried",
 		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed. A later
-attempt at the item prints that again, on any machine, and does not run CMD. Files that CMD writes are not stored.
+attempt at the item prints that again, on any machine, and does not run CMD.
+The board stores no files, so a step that changes $RAFTBOARD_OUT or the tree of work --git runs in every attempt.
 
 If CMD fails, step stores nothing and exits with its status. Output that is too large, or is not text,
 parks the item, because every attempt would pay for it in vain.`,
@@ -57,11 +59,23 @@ parks the item, because every attempt would pay for it in vain.`,
 }
 
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
-	ran := false
-	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) ([]byte, error) {
+	var output []byte
+	ran, stopNotice := false, func() bool { return false }
+	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
+		before := filesOfJob()
 		ran = true
-		return a.outputOfStep(ctx, name, argv)
+		if output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
+			return nil, errChangedFiles
+		}
+		stopNotice = time.AfterFunc(10*time.Second, func() {
+			a.console.Suggest("the step $name waits to be stored, because the board is full or does not answer: {why $key}", name, held.Key)
+		}).Stop
+		return output, err
 	})
+	if stopNotice(); errors.Is(err, errChangedFiles) {
+		a.console.Warn("the step %s %v", name, err)
+		value, err = output, nil
+	}
 	if ran && (errors.Is(err, client.ErrTooLarge) || errors.Is(err, errUnfitOutput)) {
 		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true, Reason: a.g.Mask(err.Error())}
 		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
@@ -78,7 +92,15 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	return err
 }
 
-var errUnfitOutput = errors.New("write it to a file of the result instead, and then retry the item")
+var (
+	errUnfitOutput  = errors.New("write it to a file of the result instead, and then retry the item")
+	errChangedFiles = errors.New("has changed the job's files, so it is not stored, and a later attempt runs it again")
+)
+
+// filesOfJob lists the files that become a part of the result. An attempt that skipped their step would lack them.
+func filesOfJob() []job.File {
+	return append(job.ListFiles(cli.Getenv("RAFTBOARD_OUT")), job.ListFiles(cli.Getenv("RAFTBOARD_WORK_TREE"))...)
+}
 
 // outputOfStep leaves stopping the command to the worker, which signals all processes of its job.
 func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {

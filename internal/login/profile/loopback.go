@@ -1,0 +1,17 @@
+package profile
+
+import (
+	"net"
+	"slices"
+)
+
+// IsLocalTrial recognizes the endpoints of raftboard dev, whose scripts must go on working after a login.
+func (p Profile) IsLocalTrial(endpoints []string) bool {
+	return !slices.ContainsFunc(endpoints, func(addr string) bool { return !IsLoopback(addr) || slices.Contains(p.Endpoints, addr) })
+}
+
+// IsLoopback tells whether an endpoint means the caller's own machine.
+func IsLoopback(endpoint string) bool {
+	host, _, err := net.SplitHostPort(endpoint)
+	return err == nil && (host == "" || host == "localhost" || net.ParseIP(host).IsLoopback())
+}
