@@ -32,6 +32,7 @@ type FindQuery struct {
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`    // 10, at most 1000
 	Offset        uint32                 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`  // skip so many of the best hits
 	Member        string                 `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`   // rank only this member of values that are JSON objects, and no keys or labels
+	Select        *Selection             `protobuf:"bytes,6,opt,name=select,proto3" json:"select,omitempty"`   // the hits are these current values, whole; those with any of the words come first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -101,6 +102,73 @@ func (x *FindQuery) GetMember() string {
 	return ""
 }
 
+func (x *FindQuery) GetSelect() *Selection {
+	if x != nil {
+		return x.Select
+	}
+	return nil
+}
+
+type Selection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Where         []string               `protobuf:"bytes,1,rep,name=where,proto3" json:"where,omitempty"`        // JSON objects, as GET /select takes them; all must match
+	Order         []string               `protobuf:"bytes,2,rep,name=order,proto3" json:"order,omitempty"`        // sort by up to 16 dotted paths, and then by key
+	Distinct      bool                   `protobuf:"varint,3,opt,name=distinct,proto3" json:"distinct,omitempty"` // keep only the first of the values that agree in all those paths
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Selection) Reset() {
+	*x = Selection{}
+	mi := &file_transport_pb_blackboard_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Selection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Selection) ProtoMessage() {}
+
+func (x *Selection) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_blackboard_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Selection.ProtoReflect.Descriptor instead.
+func (*Selection) Descriptor() ([]byte, []int) {
+	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Selection) GetWhere() []string {
+	if x != nil {
+		return x.Where
+	}
+	return nil
+}
+
+func (x *Selection) GetOrder() []string {
+	if x != nil {
+		return x.Order
+	}
+	return nil
+}
+
+func (x *Selection) GetDistinct() bool {
+	if x != nil {
+		return x.Distinct
+	}
+	return false
+}
+
 type FindAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hits          []*Hit                 `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`                      // the best first; invalidated and superseded records come after all others
@@ -114,7 +182,7 @@ type FindAnswer struct {
 
 func (x *FindAnswer) Reset() {
 	*x = FindAnswer{}
-	mi := &file_transport_pb_blackboard_proto_msgTypes[1]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -126,7 +194,7 @@ func (x *FindAnswer) String() string {
 func (*FindAnswer) ProtoMessage() {}
 
 func (x *FindAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_blackboard_proto_msgTypes[1]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -139,7 +207,7 @@ func (x *FindAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindAnswer.ProtoReflect.Descriptor instead.
 func (*FindAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{1}
+	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *FindAnswer) GetHits() []*Hit {
@@ -193,13 +261,14 @@ type Hit struct {
 	Mark          *pb.Mark               `protobuf:"bytes,11,opt,name=mark,proto3" json:"mark,omitempty"`              // it is invalidated, or rests on something that is
 	Superseded    bool                   `protobuf:"varint,12,opt,name=superseded,proto3" json:"superseded,omitempty"` // a later message or value has replaced it, or it is a result that was sent back
 	Truncated     bool                   `protobuf:"varint,13,opt,name=truncated,proto3" json:"truncated,omitempty"`   // the snippet is not the whole text
+	Entry         *pb.Entry              `protobuf:"bytes,14,opt,name=entry,proto3" json:"entry,omitempty"`            // with a selection, in place of the snippet; an answer holds about 1 MiB
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_transport_pb_blackboard_proto_msgTypes[2]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -211,7 +280,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_blackboard_proto_msgTypes[2]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -224,7 +293,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{2}
+	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Hit) GetRef() string {
@@ -318,6 +387,13 @@ func (x *Hit) GetTruncated() bool {
 	return false
 }
 
+func (x *Hit) GetEntry() *pb.Entry {
+	if x != nil {
+		return x.Entry
+	}
+	return nil
+}
+
 // TriggersQuery lists the triggers whose patterns or items the caller's credential reaches, by name.
 type TriggersQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -327,7 +403,7 @@ type TriggersQuery struct {
 
 func (x *TriggersQuery) Reset() {
 	*x = TriggersQuery{}
-	mi := &file_transport_pb_blackboard_proto_msgTypes[3]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -339,7 +415,7 @@ func (x *TriggersQuery) String() string {
 func (*TriggersQuery) ProtoMessage() {}
 
 func (x *TriggersQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_blackboard_proto_msgTypes[3]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -352,7 +428,7 @@ func (x *TriggersQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggersQuery.ProtoReflect.Descriptor instead.
 func (*TriggersQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{3}
+	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{4}
 }
 
 type TriggersAnswer struct {
@@ -364,7 +440,7 @@ type TriggersAnswer struct {
 
 func (x *TriggersAnswer) Reset() {
 	*x = TriggersAnswer{}
-	mi := &file_transport_pb_blackboard_proto_msgTypes[4]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -376,7 +452,7 @@ func (x *TriggersAnswer) String() string {
 func (*TriggersAnswer) ProtoMessage() {}
 
 func (x *TriggersAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_blackboard_proto_msgTypes[4]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -389,7 +465,7 @@ func (x *TriggersAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggersAnswer.ProtoReflect.Descriptor instead.
 func (*TriggersAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{4}
+	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *TriggersAnswer) GetTriggers() []*TriggerRow {
@@ -411,7 +487,7 @@ type TriggerRow struct {
 
 func (x *TriggerRow) Reset() {
 	*x = TriggerRow{}
-	mi := &file_transport_pb_blackboard_proto_msgTypes[5]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -423,7 +499,7 @@ func (x *TriggerRow) String() string {
 func (*TriggerRow) ProtoMessage() {}
 
 func (x *TriggerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_blackboard_proto_msgTypes[5]
+	mi := &file_transport_pb_blackboard_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -436,7 +512,7 @@ func (x *TriggerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerRow.ProtoReflect.Descriptor instead.
 func (*TriggerRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{5}
+	return file_transport_pb_blackboard_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TriggerRow) GetTrigger() *pb.Trigger {
@@ -471,20 +547,25 @@ var File_transport_pb_blackboard_proto protoreflect.FileDescriptor
 
 const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\n" +
-	"\x1dtransport/pb/blackboard.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\"\x7f\n" +
+	"\x1dtransport/pb/blackboard.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\"\xb0\x01\n" +
 	"\tFindQuery\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
-	"\x06member\x18\x05 \x01(\tR\x06member\"\x9e\x01\n" +
+	"\x06member\x18\x05 \x01(\tR\x06member\x12/\n" +
+	"\x06select\x18\x06 \x01(\v2\x17.raftboard.v1.SelectionR\x06select\"S\n" +
+	"\tSelection\x12\x14\n" +
+	"\x05where\x18\x01 \x03(\tR\x05where\x12\x14\n" +
+	"\x05order\x18\x02 \x03(\tR\x05order\x12\x1a\n" +
+	"\bdistinct\x18\x03 \x01(\bR\bdistinct\"\x9e\x01\n" +
 	"\n" +
 	"FindAnswer\x12%\n" +
 	"\x04hits\x18\x01 \x03(\v2\x11.raftboard.v1.HitR\x04hits\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x1a\n" +
 	"\bsearched\x18\x03 \x01(\x04R\bsearched\x12\x19\n" +
 	"\bleft_out\x18\x04 \x03(\tR\aleftOut\x12\x1c\n" +
-	"\tunmatched\x18\x05 \x03(\tR\tunmatched\"\xd2\x02\n" +
+	"\tunmatched\x18\x05 \x03(\tR\tunmatched\"\x83\x03\n" +
 	"\x03Hit\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +
@@ -501,7 +582,8 @@ const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\f \x01(\bR\n" +
 	"superseded\x12\x1c\n" +
-	"\ttruncated\x18\r \x01(\bR\ttruncated\"\x0f\n" +
+	"\ttruncated\x18\r \x01(\bR\ttruncated\x12/\n" +
+	"\x05entry\x18\x0e \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\"\x0f\n" +
 	"\rTriggersQuery\"F\n" +
 	"\x0eTriggersAnswer\x124\n" +
 	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"\x91\x01\n" +
@@ -524,27 +606,31 @@ func file_transport_pb_blackboard_proto_rawDescGZIP() []byte {
 	return file_transport_pb_blackboard_proto_rawDescData
 }
 
-var file_transport_pb_blackboard_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_transport_pb_blackboard_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_transport_pb_blackboard_proto_goTypes = []any{
 	(*FindQuery)(nil),      // 0: raftboard.v1.FindQuery
-	(*FindAnswer)(nil),     // 1: raftboard.v1.FindAnswer
-	(*Hit)(nil),            // 2: raftboard.v1.Hit
-	(*TriggersQuery)(nil),  // 3: raftboard.v1.TriggersQuery
-	(*TriggersAnswer)(nil), // 4: raftboard.v1.TriggersAnswer
-	(*TriggerRow)(nil),     // 5: raftboard.v1.TriggerRow
-	(*pb.Mark)(nil),        // 6: raftboard.board.v1.Mark
-	(*pb.Trigger)(nil),     // 7: raftboard.board.v1.Trigger
+	(*Selection)(nil),      // 1: raftboard.v1.Selection
+	(*FindAnswer)(nil),     // 2: raftboard.v1.FindAnswer
+	(*Hit)(nil),            // 3: raftboard.v1.Hit
+	(*TriggersQuery)(nil),  // 4: raftboard.v1.TriggersQuery
+	(*TriggersAnswer)(nil), // 5: raftboard.v1.TriggersAnswer
+	(*TriggerRow)(nil),     // 6: raftboard.v1.TriggerRow
+	(*pb.Mark)(nil),        // 7: raftboard.board.v1.Mark
+	(*pb.Entry)(nil),       // 8: raftboard.board.v1.Entry
+	(*pb.Trigger)(nil),     // 9: raftboard.board.v1.Trigger
 }
 var file_transport_pb_blackboard_proto_depIdxs = []int32{
-	2, // 0: raftboard.v1.FindAnswer.hits:type_name -> raftboard.v1.Hit
-	6, // 1: raftboard.v1.Hit.mark:type_name -> raftboard.board.v1.Mark
-	5, // 2: raftboard.v1.TriggersAnswer.triggers:type_name -> raftboard.v1.TriggerRow
-	7, // 3: raftboard.v1.TriggerRow.trigger:type_name -> raftboard.board.v1.Trigger
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	1, // 0: raftboard.v1.FindQuery.select:type_name -> raftboard.v1.Selection
+	3, // 1: raftboard.v1.FindAnswer.hits:type_name -> raftboard.v1.Hit
+	7, // 2: raftboard.v1.Hit.mark:type_name -> raftboard.board.v1.Mark
+	8, // 3: raftboard.v1.Hit.entry:type_name -> raftboard.board.v1.Entry
+	6, // 4: raftboard.v1.TriggersAnswer.triggers:type_name -> raftboard.v1.TriggerRow
+	9, // 5: raftboard.v1.TriggerRow.trigger:type_name -> raftboard.board.v1.Trigger
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_blackboard_proto_init() }
@@ -558,7 +644,7 @@ func file_transport_pb_blackboard_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_blackboard_proto_rawDesc), len(file_transport_pb_blackboard_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"cmp"
 	"time"
 
+	"raftboard/client"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -22,6 +24,29 @@ func searchRoutes() group {
 		"Selected": "...Entry ...Mark score?:number",
 		"Match":    "key version?:int author? time?:time summary? claim?:Claim stalled?:bool input?:Preview result?:Preview error?:Preview value?:Preview",
 	}}
+}
+
+func selectValues(q *request, in *struct {
+	Pattern  string   `query:"pattern" required:"true" doc:"The keys to look at."`
+	Where    []string `query:"where" doc:"A JSON object of dotted paths, each with a value, another such object, or one of the operators $eq, $ne, $gt, $gte, $lt and $lte. All must match."`
+	Order    []string `query:"order" doc:"Sort by these paths, and then by key."`
+	Distinct bool     `query:"distinct" doc:"Keep only the first of the values that agree in all paths of order."`
+	Text     string   `query:"text" doc:"Put the values with these words first, as GET /find ranks them."`
+	Member   string   `query:"member" doc:"Look for the words only in this member."`
+	Limit    uint32   `query:"limit" doc:"The default is 200, and a page holds at most 1,000 rows or about 1 MiB."`
+	Offset   uint32   `query:"offset" doc:"Skip so many rows."`
+}) (jsonform.Object, error) {
+	found, read, err := q.board.Find(q.ctx, &wirepb.FindQuery{Text: in.Text, Pattern: in.Pattern, Member: in.Member, Offset: in.Offset,
+		Limit: min(cmp.Or(in.Limit, defaultPageSize), maxPageSize), Select: &wirepb.Selection{Where: in.Where, Order: in.Order, Distinct: in.Distinct}}, client.ReadOptions{})
+	page := make([]jsonform.Object, len(found.GetHits()))
+	for i, hit := range found.GetHits() {
+		page[i] = jsonform.Entry(hit.Entry, true)
+		jsonform.AddMark(&page[i], hit.Mark)
+		if hit.Score > 0 {
+			page[i].Add("score", hit.Score)
+		}
+	}
+	return jsonform.Obj("rev", read.Rev, "keys", page, "total", found.GetTotal()), err
 }
 
 func findHits(q *request, in *struct {

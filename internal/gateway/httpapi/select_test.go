@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestSelectFiltersSortsAndRanksValues(t *testing.T) {
@@ -25,8 +27,23 @@ func TestSelectFiltersSortsAndRanksValues(t *testing.T) {
 			c.call(200, route+query, "").want(`{"keys":[` + strings.Join(rows, ",") + `]}`)
 		}
 		c.call(200, "GET /find?text=tea+guest&member=text", "").want(`{"hits":[{"key":"results/guest/1","snippet":"tea"}]}`)
-		for _, query := range []string{"where={", `where={"a":[{"$in":1}]}`, `where={"a":{"$gt":"x"}}`, strings.Repeat("order=a&", 17)} {
+		for _, query := range []string{"where={", "order=%ff", `where={"a":[{"$in":1}]}`, `where={"a":{"$gt":"x"}}`, strings.Repeat("order=a&", 17)} {
 			c.call(400, route+query, "")
+		}
+	})
+}
+
+func TestOnlyTheSelectedPageCountsAsRead(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		for i := range 3 {
+			c.call(200, "POST /append/facts/a", fmt.Sprintf(`{"n":%d,"text":"tea"}`, i))
+		}
+		c.call(200, `GET /select?pattern=facts/*&where={"n":{"$gt":0}}&text=tea&limit=1`, "", "Raftboard-As: bob").want(`{"total":2}`)
+		time.Sleep(3 * time.Second) // receipts follow their reads
+		synctest.Wait()
+		for version, readers := range []string{"", `{"principal":"bob"}`, ""} {
+			c.call(200, fmt.Sprint("GET /readers?ref=facts/a@", version+1), "").want(`{"readers":[` + readers + `]}`)
 		}
 	})
 }

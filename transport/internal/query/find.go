@@ -171,8 +171,11 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 	all, s := &records{b: b, pattern: pattern}, newScan(ctx, q.Text)
 	s.member = q.Member
 	beyondScope := board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{pattern.String()}, Whole: all.isEverything()})
-	if !b.Scope().Overlaps(pattern) {
+	if !b.Scope().Overlaps(pattern) || q.Select != nil && beyondScope != nil {
 		return beyondScope
+	}
+	if q.Select != nil {
+		return selectValues(all, s, q, answer)
 	}
 	all.walk("", func(r record) bool {
 		s.noteLandmark(r.entry.GetKey())

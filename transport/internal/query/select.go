@@ -1,0 +1,74 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonmatch"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const maxSelectedBytes, maxOrderPaths = 1 << 20, 16
+
+type candidate struct {
+	id    int // in the ranking
+	ref   string
+	order []any
+}
+
+// selectValues answers a search with a selection. The words only put some of its values first.
+func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	matches, err := jsonmatch.Compile(q.Select.Where)
+	if err != nil {
+		return refusal.BadField("where", fmt.Sprintf("%.200v", err), `send an object such as {"user.level":{"$gte":3}}`)
+	}
+	if n := len(q.Select.Order); n > maxOrderPaths {
+		return refusal.BadField("order", fmt.Sprintf("order has %d paths, and the limit is %d", n, maxOrderPaths), "sort by fewer paths")
+	}
+	var rows []candidate
+	for after, more, cost := "", true, len(strings.Join(q.Select.Where, "")); more; {
+		entries, _, next, refused := board.Dump(all.b, q.Pattern, maxHits, after)
+		if refused != nil {
+			return refused
+		}
+		for _, e := range entries {
+			if value := jsonmatch.Decode(e.Value); matches(value) {
+				row := candidate{id: s.Documents, ref: refOf(e)}
+				for _, path := range q.Select.Order {
+					row.order = append(row.order, jsonmatch.At(value, path))
+				}
+				rows = append(rows, row)
+			}
+			if !s.spend(cost+len(e.Value)) || q.Text != "" && !s.read(record{entry: e}) {
+				return SearchTooSlow()
+			}
+			s.End(s.Matched() && (all.isInvalidated(record{entry: e}) || all.isSuperseded(record{entry: e})))
+		}
+		after, more = next, next != ""
+	}
+	slices.SortStableFunc(rows, func(a, b candidate) int { return jsonmatch.Compare(a.order, b.order) })
+	if q.Select.Distinct {
+		rows = slices.CompactFunc(rows, func(a, b candidate) bool { return jsonmatch.Compare(a.order, b.order) == 0 })
+	}
+	leads, scores := make([]int, s.Documents), make([]float64, s.Documents)
+	for place, hit := range s.Best(s.Matches + 1) {
+		leads[hit.ID], scores[hit.ID] = s.Matches-place, hit.Score
+	}
+	slices.SortStableFunc(rows, func(a, b candidate) int { return leads[b.id] - leads[a.id] })
+	out := &wirepb.FindAnswer{Total: uint64(len(rows)), Searched: uint64(s.Documents)}
+	for i, size := uint64(q.Offset), 0; i < out.Total && len(out.Hits) < int(cmp.Or(q.Limit, defaultHits)) && size < maxSelectedBytes; i++ {
+		e := all.b.EntryByRef(rows[i].ref)
+		hit := describeHit(all, record{entry: e})
+		hit.Entry, hit.Score = e, scores[rows[i].id]
+		out.Hits, size = append(out.Hits, hit), size+proto.Size(hit)
+	}
+	answer.Answer = &wirepb.ReadResponse_Find{Find: out}
+	return nil
+}
