@@ -67,7 +67,9 @@ class Records:
         return _locks.setdefault((self.place, self.folder), asyncio.Lock())
 
     async def load(self, row: Row, member: str) -> Any:
-        async def fetch(chunk: str) -> Any:
+        async def fetch(chunk: str, within: tuple[str, ...]) -> Any:
+            if chunk in within:
+                raise Error.make("bad_request", f"a chunk of {row.name} holds itself", "call delete_thread")
             if chunk not in self._fetched:
                 async with self._readers:
                     value = (await self.place.read(f"{self._chunks}/{chunk}")).value
@@ -76,16 +78,16 @@ class Records:
                     raise Changed.make("not_found", message, "remove the thread with delete_thread")
                 self._fetched[chunk] = value, digest(value)
             self._remember(self._fetched[chunk][1], chunk, row)
-            return await unfold(self._fetched[chunk][0])
+            return await unfold(self._fetched[chunk][0], (*within, chunk))
 
-        async def unfold(tree: Any) -> Any:
+        async def unfold(tree: Any, within: tuple[str, ...] = ()) -> Any:
             if b'"$chunks":' not in encode(tree) or isinstance(tree, str):
                 return tree
             if isinstance(tree, list):
-                return await asyncio.gather(*map(unfold, tree))
+                return await asyncio.gather(*(unfold(each, within) for each in tree))
             if "$chunks" not in tree:
-                return dict(zip(tree, await unfold(list(tree.values())), strict=True))
-            parts = await asyncio.gather(*map(fetch, await unfold(tree["$chunks"])))
+                return dict(zip(tree, await unfold(list(tree.values()), within), strict=True))
+            parts = await asyncio.gather(*(fetch(chunk, within) for chunk in await unfold(tree["$chunks"], within)))
             if isinstance(parts[0], str):
                 return parts[0] + "".join(part[tree["overlap"] :] for part in parts[1:])
             if isinstance(parts[0], dict):

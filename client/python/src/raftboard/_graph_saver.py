@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequenc
 from contextlib import suppress
 from functools import wraps
 from typing import Any, Concatenate, ParamSpec
-from weakref import WeakValueDictionary
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import WRITES_IDX_MAP, BaseCheckpointSaver, CheckpointTuple, get_checkpoint_metadata
@@ -27,6 +27,9 @@ P = ParamSpec("P")
 # So a run's first read notes the lease in that run's own copy of the config.
 _LEASE = "__pregel_raftboard_lease"
 _holds: WeakValueDictionary[int, Hold] = WeakValueDictionary()
+_known_threads: WeakKeyDictionary[Hold, set[str]] = WeakKeyDictionary()  # Those that an attempt has asked about.
+_BREAKPOINTS = "interrupt_before", "interrupt_after"
+_NO_TASK = "00000000-0000-0000-0000-000000000000"
 
 
 def _blocking(method: Callable[Concatenate[Any, P], Coro[T]]) -> Callable[Concatenate[Any, P], T]:
@@ -52,21 +55,23 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
         Like a step, a finished thread gives its result again. A Command is always passed on, to answer an interrupt.
         """
-        return graph.invoke(**drive(self._twin()._arguments(thread_id, graph, input, config or {})) | options)
+        return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
 
-    async def arun(
-        self, thread_id: str, graph: Any, input: Any, config: RunnableConfig | None = None, **options: Any
-    ) -> Any:
+    async def arun(self, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Any:
         """Like `run`, for asyncio."""
-        return await graph.ainvoke(**await self._arguments(thread_id, graph, input, config or {}) | options)
+        return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
 
-    async def _arguments(self, thread_id: str, graph: Any, input: Any, config: RunnableConfig) -> Object:
+    async def aprepare(self, /, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Object:
+        """Return the arguments that `run` gives to `invoke`, for use with `stream`."""
         if getattr(graph.checkpointer, "_memory", None) is not self._memory:  # LangGraph may have copied the saver.
             raise ValueError("the graph does not use this saver: build it with compile(checkpointer=saver)")
-        thread = self._thread(thread_id)
+        for each in graph, *dict(graph.get_subgraphs(recurse=True)).values():
+            if any(options.get(at) or getattr(each, f"{at}_nodes", ()) for at in _BREAKPOINTS):
+                raise ValueError(f"resuming would run past {' or '.join(_BREAKPOINTS)}: call interrupt() in a node")
+        thread, config = self._thread(thread_id), config or {}
         resumes = not isinstance(input, Command) and await self._newest(thread.folder_of("", None), 1)
         config = {**config, "configurable": config.get("configurable", {}) | {"thread_id": thread_id}}
-        return {"input": None if resumes else input, "config": config, "durability": "sync"}
+        return {"input": None if resumes else input, "config": config, "durability": "sync"} | options
 
     async def aput(self, config: RunnableConfig, checkpoint: Any, metadata: Any, new_versions: Any) -> RunnableConfig:
         about, metadata = _about(config), get_checkpoint_metadata(config, metadata)
@@ -82,6 +87,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     ) -> None:
         about = _about(config) | {"task": task_id, "path": task_path}
         place = self._place(_holds.get(config["configurable"].get(_LEASE, 0)))
+        if task_id == _NO_TASK:  # The task that takes an answer stores it. This copy would answer the next question.
+            writes = [write for write in writes if write[0] != "__resume__"]
+        if isinstance(dict(writes).get("__error__"), BaseException):  # With any output, the task would pass for done.
+            writes = [write for write in writes if write[0] in WRITES_IDX_MAP]
         data = {str(WRITES_IDX_MAP.get(write[0], n)): self._dump([*write], place) for n, write in enumerate(writes)}
         await self._run(Thread(place, digest(about["thread"]), self._memory).put(about, data))
 
@@ -90,11 +99,15 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             found = await self._newest(thread.folder_of(about["namespace"], about["id"]), 1)
             return await self._load(thread, found[0], {}) if found else None
 
-        about = _about(config)
+        about, place = _about(config), self._place()
+        if isinstance(place, Steps) and "__pregel_runtime" in config["configurable"]:
+            config["configurable"][_LEASE], _holds[id(place.hold)] = id(place.hold), place.hold
+            name = digest(about["thread"])
+            if name not in _known_threads.get(place.hold, ()) and await self._newest(f"records/{name}", 1):
+                advice = f"resume it with saver.run({about['thread']!r}, graph, input), since invoke would start over"
+                place.hold.unfit_values.append(error := RuntimeError(f"an earlier attempt began the thread: {advice}"))
+                raise error
         thread = self._thread(about["thread"])
-        if isinstance(thread.place, Steps) and "__pregel_runtime" in config["configurable"]:
-            config["configurable"][_LEASE] = id(thread.place.hold)
-            _holds[id(thread.place.hold)] = thread.place.hold
         return await retried(read)
 
     async def alist(
@@ -179,13 +192,16 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         )
 
     def _thread(self, thread_id: object) -> Thread:
-        return Thread(self._place(), digest(str(thread_id)), self._memory)
+        if isinstance(place := self._place(), Steps):
+            _known_threads.setdefault(place.hold, set()).add(digest(str(thread_id)))
+        return Thread(place, digest(str(thread_id)), self._memory)
 
     def _twin(self) -> "RaftboardSaver":
         twin = copy.copy(self)
         twin._run = BlockingRunner()
         return twin
 
+    prepare = _blocking(aprepare)
     put = _blocking(aput)
     put_writes = _blocking(aput_writes)
     get_tuple = _blocking(aget_tuple)

@@ -2,18 +2,22 @@
 
 import math
 from collections.abc import Iterable
+from functools import partial
 from typing import Any, NamedTuple
 
 import ormsgpack
 from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 
-_OPTIONS = ormsgpack.OPT_NON_STR_KEYS
 _METHOD_CALL, _NUMPY_ARRAY, _DELTA_SNAPSHOT = 3, 6, 7  # LangGraph's other extension types call a class by name.
 
 
 class _Extension(NamedTuple):
     code: int
     data: bytes
+
+
+_pack = partial(ormsgpack.packb, option=ormsgpack.OPT_NON_STR_KEYS)
+_unpack = partial(ormsgpack.unpackb, ext_hook=_Extension, option=ormsgpack.OPT_NON_STR_KEYS)
 
 
 class Values:
@@ -30,7 +34,7 @@ class Values:
         return self._spell(_unpack(self.serde.dumps_typed([value])[1]))[0]  # A list always becomes msgpack.
 
     def load(self, tree: Any) -> Any:
-        return self.serde.loads_typed(("msgpack", ormsgpack.packb(self._restore(tree), option=_OPTIONS)))
+        return self.serde.loads_typed(("msgpack", _pack(self._restore(tree))))
 
     def _spell(self, value: Any) -> Any:
         match value:
@@ -52,9 +56,11 @@ class Values:
     def _restore(self, tree: Any) -> Any:
         match tree:
             case {"$type": [code, content]}:
-                return ormsgpack.Ext(
-                    code, ormsgpack.packb(self._restore(self._checked(code, content)), option=_OPTIONS)
-                )
+                value = ormsgpack.Ext(code, _pack(self._restore(self._checked(code, content))))
+                # LangGraph turns a value into None if its constructor raises.
+                if code < _METHOD_CALL and self.serde.loads_typed(("msgpack", _pack(value))) is None:
+                    raise TypeError(f"{content[1]} does not take its stored fields: accept them, or use a new thread")
+                return value
             case {"$pairs": pairs}:
                 return dict(self._restore(pairs))
             case {"$bytes": ["utf-8" | "latin-1" as encoding, text]}:
@@ -74,7 +80,3 @@ class Values:
             if name not in self._allowed:
                 raise TypeError(f"the state holds a {'.'.join(name)}: if it should, add it to RaftboardSaver(types=)")
         return content
-
-
-def _unpack(data: bytes) -> Any:
-    return ormsgpack.unpackb(data, ext_hook=_Extension, option=_OPTIONS)

@@ -1,6 +1,5 @@
 """A LangGraph store and checkpointer on a board. They alone need the langgraph package."""
 
-import hashlib
 import operator
 import re
 import warnings
@@ -24,6 +23,7 @@ from langgraph.store.base import (
 from . import AsyncBoard, Board, Entry, Error, NotFound
 from ._engine import BlockingRunner, Runner, drive, log
 from ._errors import is_unknown_to_node, needs_new_node, unless_node_lacks
+from ._graph_records import digest
 from ._graph_saver import RaftboardSaver
 from ._graph_storage import checked_prefix
 from ._records import Object, encode
@@ -129,7 +129,7 @@ class RaftboardStore(BaseStore):
         if text and not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY and 0 < op.limit <= _FEW_HITS:
             hits = await _hits(board, text, pattern, op.limit, op.offset)
             best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
-            if len(best) == op.limit:  # The node need not sort the other items, and they do not count as read.
+            if len(best) == op.limit:  # The node need not sort the other items.
                 return best
             text = "" if hits is None else text
         fields = {f"value.{path}": wanted for path, wanted in (op.filter or {}).items()}
@@ -175,12 +175,12 @@ class RaftboardStore(BaseStore):
             self._seen.pop(key, None)
 
     def _folder(self, namespace: tuple[str, ...]) -> str:
-        labels = [text if _PLAIN_LABEL.fullmatch(text) else f"h.{_hash(text)}" for text in namespace[:_LABELS_IN_KEY]]
+        labels = [text if _PLAIN_LABEL.fullmatch(text) else f"h.{digest(text)}" for text in namespace[:_LABELS_IN_KEY]]
         return "/".join([self._prefix, *labels])
 
     def _key(self, namespace: tuple[str, ...], key: str) -> str:
         readable = "-".join(re.findall("[A-Za-z0-9]+", key))[:24] or "item"
-        return f"{self._folder(namespace)}/{readable}.{_hash([namespace, key])}"
+        return f"{self._folder(namespace)}/{readable}.{digest([namespace, key])}"
 
 
 async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits | None:
@@ -224,10 +224,6 @@ async def _select(
 async def _scan(board: AsyncBoard, pattern: str, where: list[Object]) -> list[Entry]:
     entries = [entry async for entry in board.entries(pattern) if all(_has(entry.value, each) for each in where)]
     return sorted(entries, key=lambda entry: (entry.value["namespace"], entry.value["created_at"]))
-
-
-def _hash(value: Any) -> str:
-    return hashlib.sha256(encode(value)).hexdigest()[:32]
 
 
 def _searchable(query: str) -> str:

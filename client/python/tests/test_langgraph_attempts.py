@@ -1,0 +1,91 @@
+"""What a later attempt makes of the thread that an earlier one left."""
+
+import re
+from dataclasses import make_dataclass
+
+import pytest
+from cluster import ROOT
+from langgraph.graph import START, StateGraph
+from langgraph.types import Command, interrupt
+from test_langgraph_saver import THREAD, Plan, State, chain, latest, noise, put, stored
+
+import raftboard
+from raftboard.langgraph import RaftboardSaver
+
+
+@pytest.fixture
+def saver(board):
+    return RaftboardSaver(board, prefix="results/alice", types=[Plan])
+
+
+def test_the_first_example_of_the_manual_runs(options, start_script, python_environment):
+    python_environment.update({f"RAFTBOARD_{name.upper()}": options[name] for name in ("url", "board")})
+    example = re.search("```python\n(.*?)```", (ROOT / "docs/langgraph.md").read_text(), re.DOTALL)[1]
+    output, errors = start_script(example).communicate(timeout=120)
+    assert output == "An essay from notes on tea\n", errors
+
+
+def test_a_later_attempt_does_not_start_over_on_the_saved_state(board):
+    def pay(state):
+        ran.append(1)
+        return {"log": ["paid"]}
+
+    saver, ran, divisors = RaftboardSaver(board), [], [1, 1, 0]
+    graph = chain(pay, lambda state: {"log": [1 // divisors.pop()]}).compile(checkpointer=saver)
+    board.post("claims/a", {"log": []})
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", lambda lease: graph.invoke(lease.input, THREAD), until_empty=True)
+    assert ran == [1] and "saver.run(" in str(board.request("GET", "search", status="parked"))
+    board.retry("claims/a")
+    with board.claim("claims/a") as lease:
+        assert list(graph.stream(**saver.prepare("t", graph, lease.input))) == [{"n1": {"log": [1]}}]
+        assert graph.invoke({"log": ["more"]}, THREAD) == {"log": ["paid", 1, "more", "paid", 1]}
+        lease.complete()
+
+
+@pytest.mark.parametrize("stop", [{"interrupt_before": ["n1"]}, {"interrupt_after": "*"}])
+def test_run_refuses_a_breakpoint_that_resuming_would_pass(saver, stop):
+    builder = chain((ran := []).append, ran.append)
+    nested = chain(chain(builder.compile(**stop)).compile()).compile(saver)
+    for graph, options in (builder.compile(saver, **stop), {}), (builder.compile(saver), stop), (nested, {}):
+        with pytest.raises(ValueError, match=r"call interrupt\(\)"):
+            saver.run("t", graph, {"log": []}, **options)
+    assert not ran
+
+
+@pytest.mark.parametrize("nested", [False, True])
+def test_an_answer_is_not_given_to_the_next_question_too(saver, nested):
+    def ask(*questions):
+        return lambda state: {"log": [interrupt(question) for question in questions]}
+
+    graph = chain(chain(ask("read?"), ask("delete?")).compile() if nested else ask("read?", "delete?")).compile(saver)
+    for given, question in ({"log": []}, "read?"), (Command(resume="yes"), "delete?"), ({"log": []}, "delete?"):
+        state = saver.run("t", graph, given)
+        assert [each.value for each in state.get("__interrupt__", ())] == [question], state
+    assert saver.run("t", graph, Command(resume="no")) == {"log": ["yes", "no"]}
+
+
+def test_a_graph_goes_on_after_a_conditional_edge_has_raised(saver):
+    builder, divisors = StateGraph(State).add_edge(START, "a"), [1, 0]
+    builder.add_node("a", lambda state: {"log": ["a"]}).add_node("b", lambda state: {"log": ["b"]})
+    graph = builder.add_conditional_edges("a", lambda state: "b" * (1 // divisors.pop())).compile(saver)
+    with pytest.raises(ZeroDivisionError):
+        saver.run("t", graph, {"log": []})
+    assert saver.run("t", graph, {"log": []}) == {"log": ["a", "b"]}
+
+
+def test_a_value_whose_class_has_changed_does_not_become_none(saver, monkeypatch):
+    put(saver, {"plans": [Plan("x")]})
+    monkeypatch.setattr("test_langgraph_saver.Plan", make_dataclass("Plan", ["title", "owner"]))
+    with pytest.raises(TypeError, match="Plan does not take"):
+        latest(saver)
+
+
+def test_a_chunk_that_holds_itself_is_an_error(saver, board):
+    put(saver, {"text": noise(0)})
+    chunk = stored(board)[0]
+    board.mutate(chunk, lambda text: {"$chunks": [chunk.rpartition("/")[2]]})
+    with pytest.raises(raftboard.Error, match="delete_thread"):
+        latest(saver)
+    saver.delete_thread("t")
+    assert not stored(board)
