@@ -182,7 +182,7 @@ func TestEveryOtherTestBelongsToATier(t *testing.T) {
 			text := readPage(t, file)
 			groups := captures(`export (?:async )?function (\w+Tests)\(`, text)
 			called := len(groups) > 0 && !slices.ContainsFunc(groups, func(name string) bool { return !strings.Contains(dashboard, "\n"+name+"(") })
-			if len(captures(`(?m)^\s*(test|it)\(`, text)) > 0 && !called && !regexp.MustCompile(` node (.* )?`+regexp.QuoteMeta(d.Name())).MatchString(code) {
+			if len(captures(`(?m)^\s*(test|it)\(`, text)) > 0 && !called && !regexp.MustCompile(` node (.* )?`+regexp.QuoteMeta(strings.TrimSuffix(d.Name(), path.Ext(file)))+`\.[jt]s`).MatchString(code) {
 				t.Errorf("no tier runs the tests of %s: run it with node from a step of .ci/run, or call its NAMETests in tools/ui/dashboard.test.ts", file)
 			}
 		}
