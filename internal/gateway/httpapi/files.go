@@ -25,7 +25,7 @@ func fileRoutes() group {
 			handler: handle(takeNotice), answer: "Result"},
 		{method: "POST", path: onBoard + "/wait", id: "waitForNews", summary: "Wait as an agent until others change something, end, or all wait",
 			handler: handle(waitForNews), answer: "Result"},
-	}, shapes: shapes{"Observation": "outcome text ref? version?:int"}}
+	}, shapes: shapes{"Observation": "outcome text ref? version?:int news_rev?:int"}}
 }
 
 func listFiles(q *request, in *inLoop) (jsonform.Object, error) {
@@ -74,12 +74,15 @@ func runMemoryCommand(q *request, in *memoryCommandInput) (jsonform.Object, erro
 	if err != nil {
 		return nil, err
 	}
-	return q.observed(seen, seen.Outcome != "ok" && seen.Outcome != "timeout")
+	return q.observed(seen, nil, seen.Outcome != "ok" && seen.Outcome != "timeout")
 }
 
 // observed answers with what a model is to be told. A refusal is a problem that has that text too.
-func (q *request) observed(seen *client.Observation, refused bool) (jsonform.Object, error) {
+func (q *request) observed(seen *client.Observation, newsRev *uint64, refused bool) (jsonform.Object, error) {
 	answer := jsonform.Observation(seen)
+	if newsRev != nil {
+		answer.Add("news_rev", *newsRev)
+	}
 	if !refused {
 		return answer, nil
 	}

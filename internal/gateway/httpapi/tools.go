@@ -39,13 +39,14 @@ func (t tools) list(q *request, in *listToolsInput) (jsonform.Object, error) {
 }
 
 type runToolInput struct {
-	Name  string   `path:"name"`
-	Input verbatim `body:"input" doc:"The input that the model gave. The tool tells the model what is wrong with it."`
+	Name    string   `path:"name"`
+	Input   verbatim `body:"input" doc:"The input that the model gave. The tool tells the model what is wrong with it."`
+	NewsRev *uint64  `query:"news_rev" doc:"The news_rev of your last answer, if several agents share your name. The default is the read position of that name."`
 	inLoop
 }
 
 func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
-	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
+	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, NewsRev: in.NewsRev, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	agent.Renew = true // a model cannot send heartbeats
 	seen, err := agent.WithNews(q.ctx, in.Name, in.Input, func(ctx context.Context) (*client.Observation, error) {
 		return t.catalog.Call(ctx, agent, in.Name, in.Input)
@@ -58,5 +59,5 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	}
 	// No model sees the status, and a program takes 200 for a grant or for a phase's data.
 	gotNothing := seen.Outcome != "ok" && (in.Name == "bb_claim" || in.Name == "phase_read")
-	return q.observed(seen, gotNothing || toolset.Failed(in.Name, seen))
+	return q.observed(seen, agent.NewsRev, gotNothing || toolset.Failed(in.Name, seen))
 }

@@ -21,6 +21,7 @@ type Agent struct {
 	Keeper    Keeper // nil: the model extends its leases itself
 
 	Listener *Listener     // nil: the read positions that the board stores for the principal apply
+	NewsRev  *uint64       // without a Listener: the caller's own position in the news, which a call moves
 	Depths   *Depths       // nil: the board is asked each time
 	Dir      string        // the agent's working directory, if it is on this machine; "": paths are locked as they are
 	Item     *lease.Handle // the only item of an agent that a worker started; Loop is then the worker's

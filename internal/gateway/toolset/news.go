@@ -1,6 +1,7 @@
 package toolset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -94,6 +95,9 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, nextStep func()) *
 		if a.Listener != nil && !a.Listener.advance(read.opts.AfterRev, answer, read.at, read.board.Incarnation()) {
 			continue
 		}
+		if a.NewsRev != nil {
+			a.NewsRev = new(read.at.Rev)
+		}
 		if !answer.Fresh {
 			return answer
 		}
@@ -115,6 +119,7 @@ func keepsNoPosition(err error) bool {
 
 func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
 	opts = a.Listener.positions()
+	opts.AfterRev = cmp.Or(opts.AfterRev, a.NewsRev)
 	if opts.Loop, opts.Job = a.loopID(ctx), a.job(); opts.Job == nil {
 		opts.HeldBy = opts.Loop
 	}
