@@ -4,6 +4,7 @@ import asyncio
 import contextvars
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, nullcontext
 
 import pytest
 
@@ -99,9 +100,10 @@ def test_each_job_has_its_own_news_inbox_and_questions(board, bob):
         if lease.key == "claims/a":
             bob.send("claims/b", "use the mirror")
             bob.send("all", "rebase")
+        heard = [board.news().fresh, board.news().fresh, len(list(board.inbox()))]
         board.send("human", "May I?")
         board.call_tool("bb_send", {"to": ["human"], "text": "And may I?"})
-        return [board.news().fresh, board.news().fresh, len(list(board.inbox()))]
+        return heard
 
     assert in_turns(board, act) == [[True, False, 1], [True, False, 2]]
     assert [question.from_item for question in board.questions()] == ["claims/a"] * 2 + ["claims/b"] * 2
@@ -186,7 +188,8 @@ def test_a_detached_lease_outlives_its_job(board):
     assert [row["key"] for row in board.claims("claims/*")] == ["claims/a"]
 
 
-def test_what_a_cancelled_job_leaves_behind_cannot_use_tools(board):
+@pytest.mark.parametrize("concurrency", [1, 2])
+def test_what_a_cancelled_job_leaves_behind_can_use_tools_only_if_it_was_the_client(board, concurrency):
     contexts = []
 
     def job(lease):
@@ -195,6 +198,35 @@ def test_what_a_cancelled_job_leaves_behind_cannot_use_tools(board):
         lease.heartbeat()
 
     board.post("claims/a", 0)
-    board.work("claims/*", job, concurrency=2, **ONCE)
-    with pytest.raises(raftboard.LeaseLost):
-        contexts[0].run(locks, board)
+    board.work("claims/*", job, concurrency=concurrency, **ONCE)
+    with pytest.raises(raftboard.LeaseLost) if concurrency > 1 else nullcontext():
+        assert contexts[0].run(locks, board)
+
+
+@each_kind
+def test_the_methods_keep_jobs_apart_too(board, bob, kind):
+    def act(lease):
+        if lease.key == "claims/a":
+            bob.send("claims/b", "use the mirror")
+            board.read_file(PLAN)
+        else:
+            create(board, "unseen")
+        return [bool(blocks.enter_context(board.lock(["src"]))), len(list(board.inbox()))]
+
+    create(bob, "first")
+    with ExitStack() as blocks:
+        assert in_turns(board, act, kind) == [[True, 0], [False, 1]]
+    assert board.read_file(PLAN).text == "first"
+
+
+def test_a_job_does_not_use_up_the_news_of_another(board, bob):
+    def act(lease):
+        if lease.key == "claims/a":
+            bob.send("claims/b", "use the mirror")
+            bob.set("plan", "rebase")
+        first = board.call_tool("bb_claim", {"next": "claims/none-*", "wait": 10})
+        assert "news ended the wait early" in first
+        second = board.call_tool("bb_claims", {})
+        return ["unread" in first, "plan has changed" in first, "plan has changed" in second]
+
+    assert in_turns(board, act) == [[False, True, False], [True, True, False]]

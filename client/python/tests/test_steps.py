@@ -1,12 +1,17 @@
 """A later attempt resumes after the steps that are stored."""
 
 import asyncio
+import json
 import logging
+import subprocess
+import sys
 import threading
 from contextlib import contextmanager
 from dataclasses import dataclass
+from decimal import Decimal
 
 import pytest
+from cluster import Cluster
 
 import raftboard
 from raftboard import _steps
@@ -96,7 +101,13 @@ def test_a_fenced_worker_neither_stores_nor_starts_a_step(board):
 
 
 @pytest.mark.parametrize(
-    ("make", "reason"), [(object, "JSON"), (lambda: "x" * 2000, "too_large"), (lambda: "x" * (5 << 20), "too_large")]
+    ("make", "reason"),
+    [
+        (object, "JSON"),
+        (lambda: "x" * 2000, "too_large"),
+        (lambda: "x" * (5 << 20), "too_large"),
+        (lambda: json.loads("[" * 300 + "]" * 300), "bad_"),
+    ],
 )
 @pytest.mark.parametrize("way", ["work", "claim", "task group"])
 def test_a_step_that_cannot_be_stored_is_paid_for_once(board, options, configure, make, reason, way):
@@ -163,3 +174,86 @@ def test_many_steps_are_read_in_pages(board):
         for part in range(5):
             drive(run(_steps.store(lease._held, dict.fromkeys(names[part::5], b"1"))))
         assert [row["name"] for row in drive(run(_steps.read(lease._held)))] == names == list(stored(board))
+
+
+def test_the_log_names_a_skipped_step(board):
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", lambda lease: lease.step("a", lambda: 1) / 0, **THRICE)
+    assert "the step a has run before, so its stored result is used" in str(board.logs("claims/a").json)
+
+
+def test_a_name_that_is_no_text_is_refused_before_the_step_runs(board):
+    with board.claim("claims/a") as lease, pytest.raises(TypeError, match="name"):
+        lease.step(3, never)
+
+
+@pytest.mark.parametrize("returns", [Plan, Decimal])
+def test_a_stored_step_of_another_type_parks_the_item(board, returns):
+    with board.claim("claims/a") as lease:
+        lease.step("a", lambda: "text")
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", lambda lease: lease.step("a", never, returns=returns), **THRICE)
+    [row] = board.claims(state="parked")
+    assert row["attempts"] == 2 and "forget_steps" in row["reason"]
+
+
+async def in_a_group(*steps):
+    async with asyncio.TaskGroup() as group:
+        for step in steps:
+            group.create_task(step)
+
+
+def test_below_level_5_a_step_stops_the_worker_and_costs_no_attempt(binary, tmp_path):
+    with (
+        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=4",)) as node,
+        node.operator(name="alice") as board,
+    ):
+        board.post("claims/a", 1)
+        client = raftboard.AsyncBoard(url=node.urls[0], timeout=60)
+
+        def grouped(*leases):
+            return in_a_group(*(in_a_group(lease.step("a", never)) for lease in leases))
+
+        for work in (
+            lambda: board.work("claims/*", lambda lease: lease.step("a", never), concurrency=2, **THRICE),
+            lambda: board.work_batch("claims/*", lambda leases: leases[0].step("a", never), size=2, **THRICE),
+            lambda: asyncio.run(client.work("claims/*", grouped, **THRICE)),
+            lambda: asyncio.run(client.work_batch("claims/*", lambda leases: grouped(*leases), size=2, **THRICE)),
+        ):
+            with pytest.raises(raftboard.Error, match="not_active"):
+                work()
+        with board.claim("claims/a") as lease:
+            assert lease.attempt == 1
+
+
+def test_a_cancelled_task_still_stores_what_it_has_paid_for(board, options, relay):
+    async def main():
+        task, loop = asyncio.current_task(), asyncio.get_running_loop()
+
+        def cancel():
+            loop.call_soon_threadsafe(task.cancel)
+            relay.cut_off = False
+
+        async with raftboard.AsyncBoard(**options | {"url": relay.url, "timeout": 1}).claim("claims/a") as lease:
+            with once_a_step_waits(cancel):
+                await lease.step("a", lambda: setattr(relay, "cut_off", True))
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(main())
+    assert stored(board) == {"a": None}
+
+
+def test_a_command_of_work_resumes_and_parks(board, node, options, python_environment):
+    script = """import os, raftboard
+with raftboard.Board() as board, board.adopt() as lease:
+    first = lease.step("a", lambda: lease.attempt if lease.input else object())
+    if lease.attempt == 1:
+        os._exit(1)
+    print(f"from attempt {first}")"""
+    board.post("claims/b", 0)
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=3"
+    command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
+    worker = subprocess.run(command, env=python_environment, check=False, capture_output=True, timeout=120)
+    assert board.get("claims/a").value == "from attempt 1"
+    assert [(row["key"], row["attempts"]) for row in board.claims(state="parked")] == [("claims/b", 1)]
+    assert b"the step a has run before" in worker.stderr

@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from enum import Enum
 from pathlib import Path
-from typing import Literal
+from typing import Annotated, Literal, NamedTuple, TypedDict
 from uuid import UUID
 
 import pydantic
@@ -37,6 +37,26 @@ class Report:
     source: Source = field(default_factory=lambda: Source(readOn=date(2030, 1, 1), tags={"web"}))
     earlier: "Report | None" = None
     kind: Literal["report"] = field(default="report", init=False)
+
+
+class Approve(pydantic.BaseModel):
+    reason: str
+
+
+class Reject(Approve):
+    pass
+
+
+class Revise(Approve):
+    changes: list[str]
+
+
+class Row(NamedTuple):
+    level: Level
+
+
+class State(TypedDict):
+    row: Row
 
 
 JSON = {
@@ -77,6 +97,9 @@ def test_every_write_takes_them(board, value, stored):
         (dict[int, tuple[Path, float]], {1: (Path("a"), 2)}),
         (tuple[Level, ...], (Level.HIGH,) * 3),
         (Path | str, "a"),
+        (Approve | Revise, Revise(reason="long", changes=["cut"])),
+        (Annotated[Level, "a note"], Level.HIGH),
+        (State, {"row": Row(Level.HIGH)}),
     ],
 )
 def test_a_type_brings_the_value_back(hint, value):
@@ -92,3 +115,8 @@ def test_a_value_of_another_type_is_refused(hint, value):
 def test_a_long_integer_does_not_turn_into_a_text():
     with pytest.raises(TypeError):
         encode(decode(b"9" * 5000))
+
+
+def test_a_union_does_not_guess_between_classes_with_the_same_fields():
+    with pytest.raises(TypeError, match="Literal"):
+        from_json(Approve | Reject, decode(encode(Reject(reason="wrong"))))

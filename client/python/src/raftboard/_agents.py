@@ -143,7 +143,7 @@ class AgentCalls(SearchCalls):
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
         hold = separate_job(self._session) if lease is None else lease._held
         if hold and hold.session is self._session and (agent := hold.agent):
-            return await self._send(agent.own(request))
+            return await self._run(agent.send(request))
         if lease is not None:
             raise ValueError("this is not the lease of a job that this client's worker is running: leave lease out")
         return await self._send(replace(request, as_agent=True))

@@ -114,6 +114,7 @@ class Hold:
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self.agent: JobAgent | None = None  # While a worker's job runs.
+        self.separate = False  # Otherwise only the calls that name the lease are those of that agent.
         self._loss: LeaseLost | None = None
         self._expiry: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)

@@ -109,7 +109,7 @@ def _job(session: Session, lease: _Attempt | None) -> Object:
 def _listener(session: Session, lease: _Attempt | None) -> JobAgent | None:
     """The job that has its own position in the news."""
     hold = lease._hold if isinstance(lease, Grant) else separate_job(session)
-    return hold.agent if hold and hold.agent and hold.agent.by_default else None
+    return hold.agent if hold and hold.separate else None
 
 
 def _check_wait(wait: float) -> None:
@@ -208,9 +208,8 @@ class InboxCalls(Client):
         _check_wait(wait)
         query, job = _job(self._session, lease), _listener(self._session, lease)
         if job:
-            if not job.news_rev:  # Another job may have moved the name's position since this one began.
-                job.news_rev = min(job.began_rev, (await self._poll("news", query, 0, bool))["after_rev"])
-            query["after_rev"] = job.news_rev
+            with needs_new_node():
+                query["after_rev"] = job.news_rev = await self._run(job.news_position())
         news = News.parse(await self._poll("news", query, wait, lambda answer: answer["fresh"]))
         if news and not peek:
             await self.mark_read(news=news.rev, lease=lease)

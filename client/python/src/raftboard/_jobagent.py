@@ -8,32 +8,47 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
+from ._errors import Error, is_unknown_to_node
 from ._holding import Claim, Hold
 from ._origin import holds_behind
-from ._session import Request, Session
+from ._records import Object
+from ._session import Request, Session, get
 
 
 @dataclass
 class JobAgent:
     claim: Claim
-    by_default: bool  # Otherwise only the calls that name the lease are its own.
     began_rev: int
     news_rev: int = 0  # The board keeps only one such position for a name.
 
-    def own(self, request: Request) -> Request:
+    async def news_position(self) -> int:
+        """Another job may have moved the name's position since this one began."""
+        return self.news_rev or min(self.began_rev, int((await self.claim.session.send(get("news")))["after_rev"]))
+
+    async def send(self, request: Request) -> Object:
         self.claim.was_agent = True
         # A view tells the jobs of one name apart only by the id of their loop.
         query = {"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {}
-        return replace(request, as_agent=False, job_agent=self.claim.nonce, query=query)
+        request, send, answer = replace(request, job_agent=self.claim.nonce, query=query), self.claim.session.send, {}
+        if request.path.startswith("tools/"):
+            try:
+                return (answer := await send(replace(request, query=query | {"news_rev": await self.news_position()})))
+            except Error as error:
+                answer = error.json  # A tool's refusal has news too.
+                if "text" in answer or not is_unknown_to_node(error):  # An older node has only the name's position.
+                    raise
+            finally:
+                self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
+        return await send(request)
 
 
 @contextmanager
 def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
     session = claim.session
     shared = session.config.agent or session.config.parent_agent or sum(session.slots.copy().values()) == 1
-    agent = JobAgent(claim, not shared, session._rev)
+    agent = JobAgent(claim, session._rev)
     for hold in holds:
-        hold.agent = agent
+        hold.agent, hold.separate = agent, not shared
     try:
         yield
     finally:
@@ -45,7 +60,7 @@ def separate_job(session: Session) -> Hold | None:
     """Return the lease of the job that the caller runs in, if that job is an agent of its own."""
     for hold in holds_behind():
         if hold.session is session and hold.slot is not None:
-            if not hold.agent and hold.halt() and (loss := hold.loss()):  # The worker has left this thread behind.
-                raise loss
-            return hold if hold.agent and hold.agent.by_default else None
+            if hold.separate and not hold.agent and hold.halt() and (loss := hold.loss()):
+                raise loss  # The worker has left this thread behind.
+            return hold if hold.agent and hold.separate else None
     return None

@@ -2,43 +2,37 @@
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
 from ._causes import RetryAfter, StopWork
-from ._engine import BlockingRunner, Runner, backoff, log
+from ._engine import PARTING_TIME, BlockingRunner, Runner, backoff, linger, log
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._holding import Hold
 from ._records import Object, decode, encode
 from ._session import Request, get
 from ._values import from_json
 
-NAMES_PER_READ = 8  # A proxy may refuse a URL of more than 8 KB.
 GRAPH_PREFIX = "__langgraph__/"
 
 
-async def read(hold: Hold, names: Sequence[str] | None = None, **query: object) -> list[Object]:
+class NoSteps(Error, StopWork):
+    """The cluster is too old for steps. Every item would fail in the same way, so this stops a worker."""
+
+
+async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> list[Object]:
     """Return the rows of these names, or of a `prefix`, sorted by name. `after`, `limit` and `values` narrow them."""
     if loss := hold.loss():  # Nothing renews the lease any more, so no step may begin.
         raise loss
-    path, send = f"claims/{hold.grant['lease']}/steps", partial(_send, hold, hold.loss)
-    if names is None:
-        return await pages(send, get(path, **query))
-    names = sorted(set(names))
-    parts = (names[start : start + NAMES_PER_READ] for start in range(0, len(names), NAMES_PER_READ))
-    return [row for part in parts for row in await pages(send, get(path, name=part, **query))]
-
-
-async def pages(send: Callable[[Request], Awaitable[Object]], request: Request) -> list[Object]:
-    rows, limit = [], request.query.get("limit")
+    path, rows, limit = f"claims/{hold.grant['lease']}/steps", [], query.get("limit")
     while True:
-        page = await send(request)
+        page = await _send(hold, hold.loss, get(path, name=names, **query))
         rows += page["steps"]
         if not page.get("next") or (limit and len(rows) >= limit):
             return rows[:limit]
-        request = replace(request, query=request.query | {"after": page["next"]})
+        query["after"] = page["next"]
 
 
 async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = ()) -> None:
@@ -48,7 +42,7 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
     try:
         answer = await _send(hold, hold.final_loss, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
     except Error as error:
-        if error.code == "too_large":
+        if error.code in ("too_large", "bad_request", "bad_encoding"):
             hold.unfit_values.append(error)
         raise
     if answer["outcome"] != "ok":  # A hook can answer with a conflict.
@@ -67,6 +61,8 @@ async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Reque
                 await hold.refused(error)
             raise
         except Error as error:
+            if error.code == "not_active":
+                raise NoSteps(error.json) from None
             full = error.code == "limit_board_bytes"
             if not (full or isinstance(error, Unavailable | RateLimited)):
                 raise
@@ -86,16 +82,18 @@ async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Reque
 
 async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], Any], returns: Any) -> Any:
     """This alone runs in the caller's thread, as the user's function must."""
-    if not callable(function):
-        raise TypeError(f"a step takes a function, not its result: write step({name!r}, lambda: ...)")
-    if str(name).startswith(GRAPH_PREFIX):
+    if not (isinstance(name, str) and callable(function)):
+        raise TypeError(f"a step takes a text as its name, and a function: write step({str(name)!r}, lambda: ...)")
+    if name.startswith(GRAPH_PREFIX):
         raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
     if rows := await run(read(hold, [name])):
+        hold.journal.write(f"the step {name} has run before, so its stored result is used\n")
         try:
             return from_json(returns, rows[0]["value"])
-        except (TypeError, ValueError) as error:
+        except Exception as error:  # A class may refuse a value with any exception.
             advice = "give the step a new name, or call board.retry with forget_steps=True"
-            raise TypeError(f"the stored step {name!r} has another type, so {advice}: {error}") from error
+            hold.unfit_values.append(unfit := TypeError(f"the stored step {name!r} does not fit, so {advice}: {error}"))
+            raise unfit from error
     if inspect.isawaitable(value := function()):
         if isinstance(run, BlockingRunner):
             raise StopWork("Lease.step needs a plain function: use AsyncBoard for an async one")
@@ -106,5 +104,13 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
         hold.unfit_values.append(unfit := TypeError(f"the step {name!r} must return a JSON value: {error}"))
         raise unfit from error
     value = from_json(returns, decode(data))  # A value of the wrong type is not stored, or every attempt would get it.
-    await run(store(hold, {name: data}))
+    storing = hold.session.engine.clean_up(store(hold, {name: data}))
+    try:
+        await run(linger(storing, None))
+    except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
+        with suppress(Exception):  # The caller must get its own exception.
+            await run(linger(storing, PARTING_TIME))
+        raise
+    finally:
+        storing.cancel()
     return value

@@ -10,7 +10,7 @@ from decimal import Decimal
 from enum import Enum
 from pathlib import PurePath
 from types import UnionType
-from typing import Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
+from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 from uuid import UUID
 
 
@@ -49,16 +49,25 @@ def _field_to_json(value: Any) -> Any:
 def from_json(hint: Any, value: Any) -> Any:
     """Build a value of the type `hint`. A hint that names no class leaves the value as it is."""
     kind, members = get_origin(hint) or hint, get_args(hint)
+    if kind is Annotated:
+        return from_json(members[0], value)
     if kind in (Union, UnionType):
         if type(value) in members:
             return value
+        fits = []
         for member in members:
             with suppress(TypeError, ValueError, ArithmeticError):
-                return from_json(member, value)
+                fits.append(from_json(member, value))
+        if len(fits) > 1 and isinstance(value, dict):  # A class may ignore fields, or fill them in.
+            fits = [fit for fit in fits if set(_field_to_json(fit)) == set(value)] or fits
+            if len(set(map(type, fits))) > 1:
+                raise TypeError(f"{value!r:.80} fits several types of {hint}: give each a field with its own Literal")
+        if fits:
+            return fits[0]
     elif kind is Literal:
         if value in members:
             return value
-    elif kind is Any or not isinstance(kind, type) or is_typeddict(kind):
+    elif kind is Any or not isinstance(kind, type):
         return value
     elif (built := _instance(kind, members, value)) is not NotImplemented:
         return built
@@ -69,6 +78,8 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
     if validate := getattr(kind, "model_validate_json", None):
         options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}  # Since 2.11.
         return validate(json.dumps(value), **options)
+    if is_typeddict(kind) and isinstance(value, dict):
+        return {name: from_json(get_type_hints(kind).get(name, Any), member) for name, member in value.items()}
     if hasattr(kind, "__dataclass_fields__") and isinstance(value, dict):
         hints = get_type_hints(kind)
         found = {name: from_json(hints.get(name, Any), member) for name, member in value.items()}
@@ -87,7 +98,9 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
         keys, values = (*members, Any, Any)[:2]
         return {_key_from_json(keys, key): from_json(values, member) for key, member in value.items()}
     if issubclass(kind, Collection) and not issubclass(kind, str | Mapping) and isinstance(value, list):
-        if not (kind is tuple and members and ... not in members):
+        if hasattr(kind, "_fields"):
+            members = tuple(get_type_hints(kind).get(name, Any) for name in kind._fields)
+        elif not (kind is tuple and members and ... not in members):
             members = (members[:1] or (Any,)) * len(value)
         items = [from_json(*pair) for pair in zip(members, value, strict=True)]
         return items if inspect.isabstract(kind) else getattr(kind, "_make", kind)(items)

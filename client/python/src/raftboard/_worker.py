@@ -122,6 +122,11 @@ def logging_cause(hold: Hold) -> Iterator[None]:
         yield
     except BaseException as error:
         hold.log_cause(error)
+        stop: Exception | None = error.subgroup(StopWork) if isinstance(error, ExceptionGroup) else None
+        while isinstance(stop, ExceptionGroup):  # A TaskGroup must not turn the worker's fault into the item's.
+            stop = stop.exceptions[0]
+        if stop:
+            raise stop from stop.__cause__
         raise
 
 
