@@ -257,3 +257,21 @@ with raftboard.Board() as board, board.adopt() as lease:
     assert board.get("claims/a").value == "from attempt 1"
     assert [(row["key"], row["attempts"]) for row in board.claims(state="parked")] == [("claims/b", 1)]
     assert b"the step a has run before" in worker.stderr
+
+
+def test_a_step_that_writes_a_file_of_the_result_runs_again(board):
+    def job(lease):
+        lease.step("write", lambda: (lease.output_dir / "a.txt").write_text("a"))
+        lease.step("think", never if lease.attempt > 1 else list)
+        assert lease.attempt > 1
+
+    board.work("claims/*", job, **THRICE)
+    assert [file.name for file in board.get("claims/a").attachments] == ["a.txt"]
+
+
+def test_an_item_that_waits_can_forget_its_steps(board):
+    with board.claim("claims/a") as lease:
+        lease.step("plan", list)
+    assert stored(board)
+    board.retry("claims/a", forget_steps=True)
+    assert not stored(board)

@@ -67,7 +67,7 @@ class SteeringCalls(Client):
         self,
         items: str | Sequence[str],
         *,
-        status: str | Sequence[str] | None = "parked",
+        status: str | Sequence[str] | None = None,
         note: str = "",
         dependents: bool = False,
         forget_steps: bool = False,
@@ -78,9 +78,11 @@ class SteeringCalls(Client):
 
         The next claimant finds the note and the earlier result in `lease.retried`. `dependents` also redoes the done
         and held items that used a result of these which is or was sent back. With `forget_steps`, the items
-        start afresh instead of resuming after their stored steps. See `cancel` for the rest.
+        start afresh instead of resuming after their stored steps; without a `status`, so do those that wait
+        in the queue. See `cancel` for the rest.
         """
-        status = "parked" if status is None else status  # Without a status, the route only ends delays.
+        if status is None and not forget_steps:
+            status = "parked"  # Without a status, the route only ends delays.
         body = given(note=note or None, dependents=dependents or None, forget_steps=forget_steps or None)
         return await self._steer("retry", items, status, dry_run, idempotency_key, body)
 

@@ -94,6 +94,7 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
             advice = "give the step a new name, or call board.retry with forget_steps=True"
             hold.unfit_values.append(unfit := TypeError(f"the stored step {name!r} does not fit, so {advice}: {error}"))
             raise unfit from error
+    files = hold.workspace.files_of_result()
     if inspect.isawaitable(value := function()):
         if isinstance(run, BlockingRunner):
             raise StopWork("Lease.step needs a plain function: use AsyncBoard for an async one")
@@ -104,6 +105,11 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
         hold.unfit_values.append(unfit := TypeError(f"the step {name!r} must return a JSON value: {error}"))
         raise unfit from error
     value = from_json(returns, decode(data))  # A value of the wrong type is not stored, or every attempt would get it.
+    if hold.workspace.files_of_result() != files:  # An attempt that skipped the step would lack them.
+        notice = f"the step {name} has changed the job's files, so it is not stored, and a later attempt runs it again"
+        hold.journal.write(notice + "\n")
+        log.warning("%s: %s", hold.name, notice)
+        return value
     storing = hold.session.engine.clean_up(store(hold, {name: data}))
     try:
         await run(linger(storing, None))

@@ -4,6 +4,7 @@ import os
 import tempfile
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -53,6 +54,16 @@ class Workspace:
         """Use the directories of `raftboard work`, which also removes them. It may have been unable to make any."""
         self.inputs, self.outputs = (Path(path) if os.path.lexists(path) else None for path in (inputs, outputs))
         self.inherited = True
+
+    def files_of_result(self) -> set[tuple[str, int, int]]:
+        """List the outputs, and the tree of `work --git`, with the size and time of each file."""
+        found = set()
+        for root in filter(None, (self.outputs, os.environ.get("RAFTBOARD_WORK_TREE") if self.inherited else None)):
+            for path in (os.path.join(folder, name) for folder, _, names in os.walk(str(root)) for name in names):
+                with suppress(OSError):
+                    status = os.lstat(path)
+                    found.add((path, status.st_size, status.st_mtime_ns))
+        return found
 
     def patience(self) -> Patience:
         return self.shared_patience or Patience(max(now() - self.began, LEAST_PATIENCE))
