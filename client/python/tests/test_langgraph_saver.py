@@ -345,3 +345,22 @@ def test_a_hook_sees_the_text_of_a_state(binary, tmp_path, prefix):
                     put(saver, {"text": secret})
             assert latest(saver) == {"text": "harmless"}
             lease.complete()
+
+
+@pytest.mark.parametrize(("in_a_node", "runs"), [(True, [1, 2]), (False, [1])])
+def test_a_later_attempt_has_the_files_of_its_graph(board, in_a_node, runs):
+    saver, ran = RaftboardSaver(board), []
+
+    def job(lease):
+        def node(_):
+            ran.append(lease.attempt)
+            (lease.output_dir / "a.txt").touch() if in_a_node else None
+
+        for _ in range(2):
+            saver.run("t", chain(node).compile(checkpointer=saver), {"log": []})
+        (lease.output_dir / "b.txt").touch()
+        assert lease.attempt > 1
+
+    board.post("claims/a", 0)
+    board.work("claims/*", job, until_empty=True, max_attempts=2, retry_after=0)
+    assert (ran, len(board.get("claims/a").attachments)) == (runs, 1 + in_a_node)

@@ -27,7 +27,8 @@ P = ParamSpec("P")
 # So a run's first read notes the lease in that run's own copy of the config.
 _LEASE = "__pregel_raftboard_lease"
 _holds: WeakValueDictionary[int, Hold] = WeakValueDictionary()
-_known_threads: WeakKeyDictionary[Hold, set[str]] = WeakKeyDictionary()  # Those that an attempt has asked about.
+# The threads that an attempt has asked about, with the job's files at that time, or None once those have changed.
+_known_threads: WeakKeyDictionary[Hold, dict[str, object]] = WeakKeyDictionary()
 _BREAKPOINTS = "interrupt_before", "interrupt_after"
 _NO_TASK = "00000000-0000-0000-0000-000000000000"
 
@@ -69,6 +70,11 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             if any(options.get(at) or getattr(each, f"{at}_nodes", ()) for at in _BREAKPOINTS):
                 raise ValueError(f"resuming would run past {' or '.join(_BREAKPOINTS)}: call interrupt() in a node")
         thread, config = self._thread(thread_id), config or {}
+        if isinstance(place := self._place(), Steps):
+            wrote = await self._run(place.read(f"wrote-files/{digest(str(thread_id))}"))
+            if wrote.value not in (None, place.hold.grant["generation"]):
+                await self._run(thread.prune())
+                await self._run(place.commit({wrote.name: None}, {}))
         resumes = not isinstance(input, Command) and await self._newest(thread.folder_of("", None), 1)
         config = {**config, "configurable": config.get("configurable", {}) | {"thread_id": thread_id}}
         return {"input": None if resumes else input, "config": config, "durability": "sync"} | options
@@ -92,6 +98,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         if isinstance(dict(writes).get("__error__"), BaseException):  # With any output, the task would pass for done.
             writes = [write for write in writes if write[0] in WRITES_IDX_MAP]
         data = {str(WRITES_IDX_MAP.get(write[0], n)): self._dump([*write], place) for n, write in enumerate(writes)}
+        if isinstance(place, Steps):
+            await self._note_changed_files(place, digest(about["thread"]))
         await self._run(Thread(place, digest(about["thread"]), self._memory).put(about, data))
 
     async def aget_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
@@ -151,6 +159,14 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         for thread_id in thread_ids:
             await self._run(self._thread(thread_id).prune(keep_latest=strategy == "keep_latest"))
 
+    async def _note_changed_files(self, place: Steps, thread: str) -> None:
+        """An attempt that skipped the nodes which wrote the job's files would be done without them."""
+        known = _known_threads.get(place.hold, {})
+        if known.get(thread) not in (None, place.hold.workspace.files_of_result()):
+            await self._run(place.commit({f"wrote-files/{thread}": place.hold.grant["generation"]}, {}))
+            known[thread] = None
+            place.hold.journal.write("the graph has changed the job's files, so a later attempt starts it afresh\n")
+
     async def _newest(self, folder: str, count: int | None) -> list[list[Row]]:
         """Read at least so many checkpoints of a namespace. One has all its tasks once the next has begun."""
         limit = count and 8 * count
@@ -193,7 +209,9 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
     def _thread(self, thread_id: object) -> Thread:
         if isinstance(place := self._place(), Steps):
-            _known_threads.setdefault(place.hold, set()).add(digest(str(thread_id)))
+            known, name = _known_threads.setdefault(place.hold, {}), digest(str(thread_id))
+            if name not in known:
+                known[name] = place.hold.workspace.files_of_result()
         return Thread(place, digest(str(thread_id)), self._memory)
 
     def _twin(self) -> "RaftboardSaver":
