@@ -121,7 +121,7 @@ func checkKeepalive(o *boardpb.LoopKeepalive) *boardpb.Result {
 const maxRenewals = 256
 
 func checkTxn(c *boardpb.Command, o *boardpb.Txn) *boardpb.Result {
-	if n := max(len(o.Ops), len(o.Guards)); n > state.MaxTxn {
+	if n := max(len(o.Ops), len(o.Guards)); n > state.MaxTxn && !isLongAppend(o) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_TXN, Got: uint64(n), Limit: state.MaxTxn}
 	}
 	if len(o.Ops) == 0 {

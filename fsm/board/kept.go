@@ -207,10 +207,10 @@ func summarize(x *state.Txn, r *boardpb.Result, k *boardpb.Kept) {
 	for i, one := range r.Results {
 		if c.GetComplete() != nil {
 			keepNext(k, one)
-		} else {
+		} else if i < state.MaxTxn || c.GetTxn() == nil { // see isLongAppend
 			k.Numbers = append(k.Numbers, numbersOf(c, i, one)...)
 			if one.Field == boardpb.FieldOffered {
-				k.Got |= 1 << i // a txn has at most 64 operations
+				k.Got |= 1 << i
 			}
 		}
 	}

@@ -178,6 +178,9 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 	if c.GetUnderItem() != "" || c.GetWithReport() != nil || c.GetTakesAttachments() {
 		level = state.Level4
 	}
+	if isLongAppend(c.GetTxn()) {
+		level = state.Level5
+	}
 	eachOperation(c, func(op *descriptor, o any) {
 		if level = max(level, op.level); op.usesLevel2(o) {
 			level = max(level, state.Level2)

@@ -142,6 +142,9 @@ func recallTxn(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	c, numbers, size := x.Command(), k.Numbers, 0
 	r.Got = 0
 	for i, op := range c.GetTxn().Ops {
+		if i >= state.MaxTxn { // see isLongAppend
+			numbers = []uint64{r.Results[i-1].Version + 1}
+		}
 		one := Alone(c, op)
 		switch {
 		case op.GetClaim() != nil:

@@ -62,6 +62,14 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 	return out
 }
 
+// isLongAppend tells whether a txn exceeds state.MaxTxn in the one way that level 5 allows: with appends to a single key.
+// Their versions follow each other, so the kept answer need not grow.
+func isLongAppend(o *boardpb.Txn) bool {
+	const most = 256
+	return len(o.GetOps()) > state.MaxTxn && len(o.Ops) <= most && len(o.Guards) <= state.MaxTxn && o.Ops[0].GetAppend().GetKey() != "" &&
+		!slices.ContainsFunc(o.Ops, func(op *boardpb.TxnOp) bool { return op.GetAppend().GetKey() != o.Ops[0].GetAppend().Key })
+}
+
 // Alone is an operation of a txn on the transcript or on files as a command of its own, of the same
 // caller; nil for any other operation.
 func Alone(c *boardpb.Command, op *boardpb.TxnOp) *boardpb.Command {
