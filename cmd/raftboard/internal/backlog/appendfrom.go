@@ -28,6 +28,7 @@ func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remot
 	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the input and show what is new, but append nothing")
 	fs.BoolVar(&f.read.NoIgnore, "no-ignore", false, "also read the files of a folder that Git ignores")
 	f.declareShared(fs)
+	fs.Lookup("wait").Usage = "wait this long for room on a full board (default: stop), or for a turn at a busy key (default: 1m)"
 	c.Flags().AddFlagSet(fs)
 	checkOne, appendOne := c.Args, c.RunE
 	c.Args = func(c *cobra.Command, args []string) error {
@@ -56,7 +57,7 @@ func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remot
 func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *boardpb.Append) (err error) {
 	if f.read.Key, f.read.SharedKeys = backlogfile.OneKey(key), true; strings.Contains(key, "{") {
 		if f.read.Key, err = backlogfile.ParseTemplate(key); err != nil {
-			return exitcode.Usagef(backlogfile.KeyHint, "%v", err)
+			return exitcode.Usagef(f.reword(backlogfile.KeyHint), "%v", err)
 		}
 	}
 	if strings.Contains(key, "@row") {
@@ -74,7 +75,7 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 	}
 	defer file.Close()
 	skipped := a.noteSkipped(file.Skipped)
-	l := &load{app: a, file: file, flags: f, common: common, progress: a.console.NewProgressLine()}
+	l := &load{app: a, file: file, flags: f, common: common, rowsOfKey: 256, progress: a.console.NewProgressLine()}
 	if err = l.prepare(ctx); err == nil && !f.post.DryRun {
 		err = l.send(ctx)
 	}

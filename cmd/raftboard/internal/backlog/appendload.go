@@ -43,6 +43,7 @@ type load struct {
 	onBoard  []bool            // by row
 	outdated []string          // the refs of entries that an earlier form of the input had
 
+	rowsOfKey                    int // in one transaction; fewer once a cluster below level 5 has refused them
 	added, existing, invalidated int
 }
 
@@ -200,7 +201,8 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 			continue
 		}
 		row, err := l.row(i)
-		if b.bytes += proto.Size(row); b.bytes > userfile.MaxBytes/2 || len(b.rows) == state.MaxTxn {
+		full := len(b.rows) == l.rowsOfKey || len(b.rows) >= state.MaxTxn && (len(b.txn.Guards) > 1 || batchOf[row.Key] != b)
+		if b.bytes += proto.Size(row); b.bytes > userfile.MaxBytes/2 || full {
 			b = &batch{bytes: proto.Size(row)}
 		}
 		if err != nil || cmp.Or(batchOf[row.Key], b) != b {
@@ -245,7 +247,15 @@ func (l *load) send(ctx context.Context) error {
 			most, lastWrite = min(most+1, rowsAtOnce), time.Now()
 		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE:
 		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
-			err = l.catchUp(ctx, keys)
+			before := l.existing
+			if err = l.catchUp(ctx, keys); l.existing > before { // another load is adding these rows
+				lastWrite = time.Now()
+			} else if err == nil && time.Since(lastWrite) > cmp.Or(l.flags.post.WaitForRoom, time.Minute) {
+				err = &exitcode.Error{Status: exitcode.State, Msg: "others write to " + refused.Result.Key + " so often that the load gets no turn",
+					Hint: "give the load a key of its own, or try for longer with --wait 10m"}
+			}
+		case l.rowsOfKey > state.MaxTxn && (refused.Result.Code == boardpb.Code_CODE_NOT_ACTIVE || refused.Result.Code == boardpb.Code_CODE_LIMIT_TXN):
+			l.rowsOfKey, err = state.MaxTxn, nil
 		case most > 1:
 			most, err = (len(batches[0].rows)+1)/2, nil
 		case refused.Result.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && time.Since(lastWrite) < l.flags.post.WaitForRoom:

@@ -95,7 +95,7 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 func (c *backlogCheck) size(space *state.Space, key string, value []byte) error {
 	if limit := cmp.Or(space.MaxValueBytes, c.settings.MaxValueBytes); uint64(len(value)) > limit {
 		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the value of %s has %d bytes, and the limit is %d", key, len(value), limit),
-			c.a.console.Hint("post a reference to the data instead, or raise max_value_bytes with {board-settings}"))
+			c.a.console.Hint("store a reference to the data instead, or raise max_value_bytes with {board-settings}"))
 	}
 	return nil
 }

@@ -84,6 +84,16 @@ func (f *fromFlags) setDelimiter(text string) error {
 	return nil
 }
 
+// reword adapts a message of the reader to append. It replaces whole phrases, because a column may be named "posted".
+func (f *fromFlags) reword(text string) string {
+	if !f.read.SharedKeys {
+		return text
+	}
+	return strings.NewReplacer("are posted", "are appended", "is posted", "is appended", "not posted", "not appended", "was posted", "was appended",
+		"posts the ", "appends the ", "post the ", "append the ", "post a ", "append a ", "post what ", "append what ", "in --key", "in KEY",
+		" an item", " an entry", "become items", "become entries", "the items take", "the rows take", ", prerequisites first", "").Replace(text)
+}
+
 // place names a line of the input, or with 0 the whole input.
 func (f *fromFlags) place(line int) string {
 	name := f.path
@@ -254,9 +264,9 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 	}
 	if fault, is := errors.AsType[*backlogfile.Error](err); is {
 		for _, note := range fault.Notes {
-			a.console.Warn("%s: %s", f.place(0), note)
+			a.console.Warn("%s: %s", f.place(0), f.reword(note))
 		}
-		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, f.place(fault.Line)+": "+fault.Msg, fault.Hint)
+		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, f.place(fault.Line)+": "+f.reword(fault.Msg), f.reword(fault.Hint))
 	}
 	if err != nil {
 		return nil, exitcode.Usagef("--from names a file, or - for standard input", "%v", err)
@@ -266,7 +276,7 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 		if slices.Contains(file.Losses, note) {
 			warn = a.console.WarnOfLoss
 		}
-		warn("%s: %s", f.place(0), note)
+		warn("%s: %s", f.place(0), f.reword(note))
 	}
 	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(file.Len()+file.Done.Len()+file.Repeated, "row"), file.Format)
 	return file, nil

@@ -40,9 +40,9 @@ func (f *File) Line(i int) int { return int(f.lines[f.rows[i]]) }
 // Item returns a new copy of an item.
 func (f *File) Item(i int) (*boardpb.Item, error) { return f.row(int(f.rows[i])) }
 
-// Find returns the item with a key and a value. It needs Options.SharedKeys.
+// Find returns the item with a key and a value, however that is spelled. It needs Options.SharedKeys.
 func (f *File) Find(key string, value []byte) (i int, found bool) {
-	row, isRow := f.identities.Find(key + hash(value))
+	row, isRow := f.identities.Find(key + hash([]byte(canonical(string(value)))))
 	i, found = slices.BinarySearch(f.rows, uint32(row))
 	return i, isRow && found
 }

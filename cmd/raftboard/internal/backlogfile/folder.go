@@ -39,11 +39,16 @@ func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
 		return nil, err
 	}
 	top, inRepository := workpath.TopAbove(root)
-	if !inRepository || opts.NoIgnore || top == root {
+	for dir := root; !inRepository && dir != filepath.Dir(dir); dir = filepath.Dir(dir) { // as in an unpacked archive
+		if _, err := os.Stat(filepath.Join(dir, ".gitignore")); err == nil {
+			top = dir
+		}
+	}
+	if top == "" || opts.NoIgnore || top == root {
 		top = ""
 	} else if ignored, _ := gitrepo.Ignored(ctx, top, filepath.Dir(root), filepath.Base(root)); ignored[filepath.Base(root)] { // readDir reports a failure
 		top = ""
-		r.note("Git ignores this folder, but you have named it, so only the rules inside it apply")
+		r.noteLoss("Git ignores this folder, but you have named it, so only the rules inside it apply")
 	}
 	if err := r.readDir(ctx, root, ".", top); err != nil {
 		r.file.Close()
@@ -81,7 +86,7 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 		case ignored[entry.Name()]:
 			r.skip("ignored by Git", false)
 		case entry.Type()&fs.ModeSymlink != 0:
-			r.skip(kindOfLink(root, path), false)
+			r.skip("link", false) // a target inside the folder is read or skipped under its own name
 		case entry.IsDir():
 			err = r.readDir(ctx, root, name, top)
 		case !entry.Type().IsRegular():
@@ -98,18 +103,6 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 
 func (r *reader) skip(reason string, loss bool) {
 	r.file.Skipped = append(r.file.Skipped, Skipped{r.path, reason, loss})
-}
-
-// kindOfLink says why a link is not followed. A target inside the folder is read or skipped under its own name.
-func kindOfLink(root, path string) string {
-	target, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return "broken link"
-	}
-	if within, _ := filepath.Rel(root, target); filepath.IsLocal(within) {
-		return "link within the folder"
-	}
-	return "link that leads outside"
 }
 
 // textOf decodes a file as Read would. It returns "" for one that it skips.

@@ -2,6 +2,8 @@ package backlogfile
 
 import (
 	"iter"
+	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -101,6 +103,26 @@ func appendCompact(dst []byte, text string) []byte {
 		}
 	}
 	return dst
+}
+
+// canonical returns a text that all spellings of a valid JSON value share, and that no other value has.
+func canonical(text string) string {
+	switch text = strings.Trim(text, jsonSpace); {
+	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
+		members := make([]string, 0, 8)
+		for name, member := range (part{text: text}).parts() {
+			members = append(members, name+"\xfe"+canonical(member.text)+"\xff") // UTF-8 has neither byte
+		}
+		slices.Sort(members)
+		return text[:1] + strings.Join(members, "")
+	case strings.Contains(text, `\`):
+		return `"` + render.Raw(text).Text() + `"`
+	case !strings.HasPrefix(text, `"`) && len(text) < 100 && len(strings.TrimLeft(text, "-.0123456789")) <= len("e-308"): // longer ones take too much time
+		if number, ok := new(big.Rat).SetString(text); ok {
+			return number.RatString()
+		}
+	}
+	return text
 }
 
 // part is a value inside JSON text.

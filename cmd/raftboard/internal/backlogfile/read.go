@@ -272,21 +272,22 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if r.onlyCounts || r.keys.Len() == r.limits.rows {
 		return errorAt(line, splitHint, "the input has more than %d rows", r.limits.rows)
 	}
-	key, err := r.keyOf(line, value, cells)
+	compared, sum := value, ""
+	if r.opts.SharedKeys {
+		compared = []byte(canonical(string(value)))
+		sum = hash(compared)
+	}
+	key, err := r.keyOf(line, compared, cells)
 	if err != nil {
 		return err
 	}
-	identity := key
-	if r.opts.SharedKeys {
-		identity += hash(value)
-	}
-	row, isNew := r.keys.Add(identity)
+	row, isNew := r.keys.Add(key + sum)
 	if !isNew {
 		first, err := r.file.row(row)
 		if err != nil {
 			return err
 		}
-		if (r.opts.SharedKeys || r.opts.Key.hashes()) && bytes.Equal(value, first.Value) {
+		if r.opts.SharedKeys || r.opts.Key.hashes() && bytes.Equal(value, first.Value) {
 			r.equalRows.add(line)
 			return nil
 		}
@@ -294,7 +295,7 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	}
 	item := &boardpb.Item{Key: key, Value: value, Source: r.path}
 	if r.isDone(cells) {
-		r.file.Done.Add(identity)
+		r.file.Done.Add(key + sum)
 	} else if err := r.readSteering(line, item, cells); err != nil {
 		return err
 	} else {
