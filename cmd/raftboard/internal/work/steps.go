@@ -29,9 +29,9 @@ import (
 func (a *app) stepCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...]", Short: "Run a part of a job once, however often its item is tried",
-		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed. A later
-attempt at the item prints that again, on any machine, and does not run CMD.
-The board stores no files, so a step that changes $RAFTBOARD_OUT or the tree of work --git runs in every attempt.
+		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed.
+A later attempt at the item prints that again, on any machine, and does not run CMD. A step holds
+no files, so one that changes $RAFTBOARD_OUT or the tree of work --git runs in every attempt.
 
 If CMD fails, step stores nothing and exits with its status. Output that is too large, or is not text,
 parks the item, because every attempt would pay for it in vain.`,
@@ -137,7 +137,8 @@ func (a *app) stepsCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "steps KEY", Short: "List the stored steps from which an item's next attempt resumes",
 		Long: `-o json adds their results. An item that is done has no steps. To run them again, give retry --forget-steps.`,
 		Example: `raftboard post claims/half 1
-raftboard run --claim claims/half -- sh -c 'raftboard step plan -- echo a; exit 1' || raftboard steps claims/half`,
+raftboard run --claim claims/half -- sh -c 'raftboard step plan -- echo a; exit 1' || true
+raftboard steps claims/half`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			b, err := a.remote.Board(ctx)
