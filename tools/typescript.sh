@@ -4,7 +4,7 @@
 #   tools/typescript.sh fix               format the sources
 #   tools/typescript.sh test [PATTERN]    test the packed package against real nodes
 #   tools/typescript.sh pack DIR          leave the tarball of npm pack in DIR
-#   tools/typescript.sh bench [ITEMS]     compare the worker's speed with Python's
+#   tools/typescript.sh bench             compare the worker's speed with Python's
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
 set -euo pipefail
 caller=$PWD
@@ -65,10 +65,10 @@ pack)
   ;;
 bench)
   prepare
-  TEST_PYTHON=$(python_tools && command -v python) node bench.js "${2:-5000}"
+  TEST_PYTHON=$(python_tools && command -v python) node bench.js
   ;;
 *)
-  echo "usage: tools/typescript.sh lint | fix | test [PATTERN] | pack DIR | bench [ITEMS]" >&2
+  echo "usage: tools/typescript.sh lint | fix | test [PATTERN] | pack DIR | bench" >&2
   exit 2
   ;;
 esac

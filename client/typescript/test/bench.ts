@@ -1,53 +1,64 @@
-// Compares the workers of TypeScript and Python on empty jobs. They take turns on one node, each in a new process and on a new board.
+// Compares the workers of TypeScript and Python on empty jobs, each on its own board of one node.
+// They take short turns while the others are suspended, so that a change in the machine's load affects all alike.
 import assert from "node:assert/strict";
-import { execute, freshBoard, resultsOf, startNode } from "./nodes.js";
+import { spawn } from "node:child_process";
+import { setTimeout } from "node:timers/promises";
+import { freshBoard, startNode, until } from "./nodes.js";
 
-const ROUNDS = 3;
-const items = Number(process.argv[2]);
-const python = process.env.TEST_PYTHON as string;
-const inPython = (work: string) => `import asyncio, raftboard, time
-starts = []
-def job(lease):
-    starts.append(time.perf_counter())
-    return lease.input
-async def async_job(lease):
-    return job(lease)
-${work}
-print(starts[-1] - starts[0])`;
+const TURNS = 60;
+const TURN_MS = 250;
+const BACKLOG = 5000;
 
-// Each prints the seconds from its first job to its last, which leaves out how it starts and how it notices the end.
-const workers = (n: number): Record<string, [string, ...string[]]> => ({
-  TypeScript: [
-    process.execPath,
-    "--input-type=module",
-    "-e",
-    `import { connect } from "raftboard";
-    const starts = [];
-    await (await connect()).work("claims/*", async (job) => (starts.push(performance.now()), job.input), { concurrency: ${n}, untilEmpty: true });
-    console.log((starts.at(-1) - starts[0]) / 1000);`,
-  ],
-  "Python Board": [python, "-c", inPython(`raftboard.Board().work("claims/*", job, concurrency=${n}, until_empty=True)`)],
-  "Python AsyncBoard": [
-    python,
-    "-c",
-    inPython(`asyncio.run(raftboard.AsyncBoard().work("claims/*", async_job, concurrency=${n}, until_empty=True))`),
-  ],
-});
+function commands(n: number): Record<string, [string, ...string[]]> {
+  const python = process.env.TEST_PYTHON as string;
+  const typescript = `import { connect } from "raftboard"; await (await connect()).work("claims/*", async (job) => job.input, { concurrency: ${n} })`;
+  const [imports, job, work] = [
+    "import asyncio, raftboard",
+    "def job(lease): return lease.input",
+    `work("claims/*", job, concurrency=${n})`,
+  ];
+  return {
+    TypeScript: [process.execPath, "--input-type=module", "-e", typescript],
+    "Python Board": [python, "-c", `${imports}\n${job}\nraftboard.Board().${work}`],
+    "Python AsyncBoard": [python, "-c", `${imports}\nasync ${job}\nasyncio.run(raftboard.AsyncBoard().${work})`],
+  };
+}
+
+async function startWorker([program, ...args]: [string, ...string[]]) {
+  const { board, env } = await freshBoard(node);
+  const counts = async () => (await board.request("GET", "queue", { query: { pattern: "claims/*" } })).counts;
+  let [posted, ranMs] = [0, 0];
+  const post = (length: number) => board.postAll(Array.from({ length }, () => ({ key: `claims/n${posted++}`, value: 1 })));
+  await post(BACKLOG);
+  const child = spawn(program, args, { env: { ...env, PYTHONPATH: `${process.env.TEST_ROOT}/client/python/src` }, stdio: "inherit" });
+  process.on("exit", () => child.kill("SIGKILL"));
+  await until(async () => (await counts()).done);
+  child.kill("SIGSTOP");
+  const before = (await counts()).done;
+  return {
+    async turn() {
+      const began = performance.now();
+      child.kill("SIGCONT");
+      await setTimeout(TURN_MS);
+      child.kill("SIGSTOP");
+      ranMs += performance.now() - began;
+      const { ready } = await counts();
+      assert.ok(ready, "the worker ran out of items: raise BACKLOG");
+      await post(BACKLOG - ready);
+    },
+    async finish() {
+      child.kill("SIGKILL");
+      return Math.round((((await counts()).done - before) * 1000) / ranMs);
+    },
+  };
+}
 
 const node = await startNode();
 for (const concurrency of [1, 32]) {
-  const rates: Record<string, number[]> = {};
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [name, [program, ...args]] of Object.entries(workers(concurrency))) {
-      const { board, env } = await freshBoard(node);
-      await board.postAll(Array.from({ length: items }, (_, value) => ({ key: `claims/n${value}`, value })));
-      const { stdout } = await execute(program, args, { env: { ...env, PYTHONPATH: `${process.env.TEST_ROOT}/client/python/src` } });
-      assert.equal((await resultsOf(board)).length, items);
-      rates[name] = [...(rates[name] ?? []), Math.round(items / Number(stdout))].sort((a, b) => a - b);
-    }
-  }
-  for (const [name, all] of Object.entries(rates)) console.log(`concurrency ${concurrency}, ${name}: ${all.join(", ")} items a second`);
-  const [own = 0, ...others] = Object.values(rates).map((all) => all[ROUNDS >> 1] ?? 0);
-  console.log(`TypeScript's median is ${(own / Math.max(...others)).toFixed(2)} times that of the faster Python worker`);
-  if (own < Math.max(...others)) process.exitCode = 1;
+  const workers = [];
+  for (const [name, command] of Object.entries(commands(concurrency))) workers.push({ name, ...(await startWorker(command)) });
+  for (let turn = 0; turn < TURNS; turn++) for (const worker of workers) await worker.turn();
+  const rates = await Promise.all(workers.map((worker) => worker.finish()));
+  console.log(`concurrency ${concurrency}, items a second:`, workers.map(({ name }, i) => `${name} ${rates[i]}`).join(", "));
+  if (rates[0] !== Math.max(...rates)) process.exitCode = 1;
 }
