@@ -50,6 +50,10 @@ export class Access {
     if (login && !trusts(login, ca) && !(options.cacert && hasCredential)) {
       throw new Error(`${ca} has another authority than ${login.origin}: leave out cacert and RAFTBOARD_CACERT, or the login`);
     }
+    const home = inherits && given.tokenFile && dirname(given.tokenFile); // `raftboard work` hands its profile's token on.
+    if (home && savedIn(home) && (ca ? pinsIn(ca) : login?.pins)?.every((pin) => !pinsIn(join(home, "ca.crt")).includes(pin))) {
+      throw new Error("RAFTBOARD_TOKEN_FILE belongs to the profile of another cluster: unset it, or give token or tokenFile");
+    }
     if (!urls && (login ? !login.urls.length : setting("ENDPOINTS"))) {
       throw new Error(`${login?.origin ?? "RAFTBOARD_ENDPOINTS"} names only gRPC ports: set RAFTBOARD_URL to the nodes' HTTP URLs`);
     }
@@ -77,9 +81,8 @@ export class Access {
 
   #load(): void {
     const files = this.#files;
-    const [token = this.token, ca = this.tls.ca, cert, key] = [files.token, files.ca, files.cert, files.key].map((f) =>
-      f ? read(f) : undefined,
-    );
+    const texts = [files.token, files.ca, files.cert, files.key].map((file) => (file ? read(file) : undefined));
+    const [token = this.token, ca = this.tls.ca, cert, key] = texts;
     if (files.ca && !certificates(ca ?? "").length) throw new Error(`${files.ca} holds no certificate: give the cluster's ca.crt`);
     if (/rblogin_|rbjoin_|[^!-~]/.test(token ?? "")) throw new Error("the token is malformed: a login string belongs in RAFTBOARD_LOGIN");
     if (this.#clustersOfFiles() !== this.#clusters) throw new Error("the profile now belongs to another cluster: connect again");
@@ -152,15 +155,8 @@ function readProfile(name: string): Login | undefined {
   try {
     const saved = savedIn(folder);
     if (saved?.version !== 1) throw new Error(`${folder} has no profile.json of version 1`);
-    return {
-      origin,
-      urls: saved.urls ?? [],
-      endpoints: saved.endpoints ?? [],
-      pins: pinsIn(cacert),
-      token: read(tokenFile),
-      cacert,
-      tokenFile,
-    };
+    const [urls, endpoints] = [saved.urls ?? [], saved.endpoints ?? []];
+    return { origin, urls, endpoints, pins: pinsIn(cacert), token: read(tokenFile), cacert, tokenFile };
   } catch (error) {
     throw new Error(`${origin} cannot be used (${(error as Error).message}): run \`raftboard login STRING --profile ${name}\``);
   }

@@ -4,25 +4,20 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { format, inspect } from "node:util";
-import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter } from "./errors.js";
+import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter, StopWork } from "./errors.js";
 import { fetchInputs } from "./files.js";
 import type { Journal } from "./journal.js";
 import { decode, encode } from "./json.js";
 import type { Lease } from "./lease.js";
-import { PARTING } from "./session.js";
-import { now } from "./time.js";
+import { type Call, PARTING } from "./session.js";
+import { now, pause } from "./time.js";
 import type { Answer, Job, Stored, WorkSummary } from "./types.js";
 
 const FILES_DELAY_MS = 10_000;
+const NO_STEPS = { code: "not_active", message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" };
 
 type Ending = keyof WorkSummary;
-const BY_CAUSE: Record<string, Ending> = {
-  completed: "done",
-  failed: "failed",
-  time_limit: "failed",
-  released: "givenBack",
-  cancelled: "cancelled",
-};
+const BY_CAUSE: Answer = { completed: "done", failed: "failed", time_limit: "failed", released: "givenBack", cancelled: "cancelled" };
 
 /** Each slot has its own loop, because the board takes failures that overlap in one loop for those of a batch. */
 export type Slot = { number: number; nonce: string; loop?: string; overdue?: string };
@@ -41,6 +36,10 @@ export class Attempt {
   next: Granted | undefined;
   wasAgent = false;
   #closed = false;
+  #failed = false;
+  #runningSteps = 0;
+  #beganRev = 0;
+  #newsRev = 0;
   #inputDir: string | undefined;
 
   constructor(
@@ -56,9 +55,25 @@ export class Attempt {
     return this.slot.nonce;
   }
 
+  /** The board keeps one position in the news for a name, and other jobs move that, so each job keeps its own. */
+  async callTool(path: string, call: Call): Promise<Answer> {
+    const { session } = this.lease;
+    const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
+    try {
+      const rev = this.#newsRev || Math.min(this.#beganRev, (await session.send("GET", "news", { signal: call.signal })).after_rev);
+      const answer = await session.send("POST", path, { ...call, query: { ...query, news_rev: rev } });
+      this.#newsRev = Math.max(this.#newsRev, answer.news_rev ?? 0);
+      return answer;
+    } catch (error) {
+      if (!isUnsupported(error)) throw error;
+      return session.send("POST", path, { ...call, query }); // A node before 0.5.0 has only the name's position.
+    }
+  }
+
   /** `nextClaim` gives the claim that rides on the completion. */
   async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer, retryAfterMs?: number): Promise<Ending> {
     const { lease } = this;
+    this.#beganRev = lease.session.rev;
     try {
       await this.#prepare();
       const result = await currentAttempt.run(this, fn, this.#job());
@@ -94,21 +109,17 @@ export class Attempt {
   #job(): Job<never> {
     const { grant, session, job } = this.lease;
     const { key, attempt, lease, needs = [], input_warnings: inputWarnings = [] } = grant;
-    const facts = {
-      key,
-      attempt,
-      lease,
-      needs,
-      inputWarnings,
-      grant,
-      slot: this.slot.number,
-      signal: job.signal,
-      inputDir: this.#inputDir,
-    };
+    const facts = { key, attempt, lease, needs, inputWarnings, grant, slot: this.slot.number, signal: job.signal };
     return {
       ...facts,
+      inputDir: this.#inputDir,
       input: grant.input as never,
-      step: (name, fn) => this.#step(name, fn),
+      step: (name, fn) => {
+        this.#runningSteps++;
+        const step = this.#step(name, fn);
+        step.catch(() => {}).then(() => this.#runningSteps--); // A job that fails may never await its other steps.
+        return step;
+      },
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (text) => this.journal.progress(text),
       count: (name, amount) => amount === undefined || this.journal.count(name, amount),
@@ -125,9 +136,13 @@ export class Attempt {
       throw new TypeError("give the step a name of 1 to 256 bytes without control characters");
     }
     const found = await this.lease.send("GET", "steps", { query: { name }, signal: this.lease.job.signal }).catch((error) => {
-      throw isUnsupported(error) ? failure("not_active", "steps need feature level 5", "upgrade every node to 0.5.0 or later") : error;
+      throw isUnsupported(error) ? new StopWork(NO_STEPS) : error;
     });
-    if (found.steps.length) return found.steps[0].value;
+    if (this.#failed) throw failure("no_lease", `the job has failed, so the step ${name} does not begin`, "stop the work");
+    if (found.steps.length) {
+      this.journal.log(`the step ${name} has run before, so its stored result is used`);
+      return found.steps[0].value;
+    }
     const value = (await fn()) ?? null;
     return storing(`the result of the step "${name}"`, async () => {
       const step = decode(encode({ name, value }, "step"));
@@ -144,6 +159,11 @@ export class Attempt {
     const reason = journal.line(cause instanceof Error || typeof cause === "string" ? String(cause) : inspect(cause));
     if (error !== lease.loss) journal.log(error instanceof RetryAfter ? reason : inspect(error));
     if (error !== lease.loss || lease.cause !== "completed") lease.session.warn(`attempt ${attempt} at ${key}: ${reason}`);
+    this.#failed = true;
+    // Promise.all rejects while other steps still run. They are paid for, and only this lease can store them.
+    const deadline = now() + lease.grant.ttl_ms;
+    while (this.#runningSteps && !lease.loss && (now() < deadline || lease.sending)) await pause(50);
+    if (error instanceof StopWork) throw error; // The slot gives the item back once no other slot can claim it.
     try {
       if (lease.loss) throw lease.loss;
       if (error instanceof RetryAfter) {
@@ -183,9 +203,8 @@ export class Attempt {
   async abandon(): Promise<void> {
     this.lease.job.abort(failure("no_lease", "the worker was stopped", "stop the work"));
     this.lease.endedBy("released");
-    await this.lease
-      .send("POST", "release", { ...PARTING, body: { refund: true, report: this.journal.lastReport()?.json } })
-      .finally(() => this.close());
+    const body = { refund: true, report: this.journal.lastReport()?.json };
+    await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...PARTING, body }).finally(() => this.close());
   }
 
   async close(): Promise<void> {
@@ -193,6 +212,7 @@ export class Attempt {
     const warn = (error: unknown) => session.warn(`cleaning up after ${grant.key} failed: ${error}`);
     this.#closed = true;
     this.lease.stop();
+    if (this.#runningSteps) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
     if (this.#inputDir) await rm(this.#inputDir, { recursive: true, force: true }).catch(warn);
   }

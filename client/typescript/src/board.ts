@@ -1,7 +1,7 @@
 import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
-import { failure, hasCode, RaftboardError } from "./errors.js";
+import { hasCode, RaftboardError } from "./errors.js";
 import { encode } from "./json.js";
 import { awaitEnd } from "./queue.js";
 import { type Call, randomName, Session } from "./session.js";
@@ -10,10 +10,12 @@ import type * as api from "./types.js";
 import { Worker } from "./worker.js";
 
 const MUTATE_RETRIES = 3;
-const MAX_QUERY_BYTES = 4096;
 const LONGEST_WAIT_MS = 3_600_000;
 
 type Abortable = { signal?: AbortSignal };
+type Change<T> = (value: T | undefined) => T | Promise<T>;
+type MutateOptions = Omit<api.WriteOptions, "idempotencyKey">;
+type PostOptions = api.ItemOptions & api.WriteOptions & { acceptIdentical?: boolean };
 
 /** Reads the settings and the login. It sends nothing yet, so a worker can start during an outage. */
 export async function connect(options: api.ConnectOptions = {}): Promise<Board> {
@@ -72,11 +74,7 @@ export class Board {
   }
 
   /** Replaces a value by `change(value)`, and keeps its files. It retries three conflicts, and reports and throws the fourth. */
-  async mutate<T>(
-    key: string,
-    change: (value: T | undefined) => T | Promise<T>,
-    options: Omit<api.WriteOptions, "idempotencyKey"> = {},
-  ): Promise<api.Written & { value: T }> {
+  async mutate<T>(key: string, change: Change<T>, options: MutateOptions = {}): Promise<api.Written & { value: T }> {
     for (let attempts = 1; ; attempts++) {
       const { entry, version } = await this.#read<T>(key, options);
       const [value, attachments] = [await change(entry?.value), entry?.attachments];
@@ -97,17 +95,11 @@ export class Board {
   /** Ranks entries, inputs, results, messages and shared files by plain words. */
   async search(text: string, options: Abortable & { pattern?: string; limit?: number; offset?: number } = {}): Promise<api.Hits> {
     const { signal, ...query } = options;
-    // A very long URL would be turned away before the node could say why.
-    if (Buffer.byteLength(text) > MAX_QUERY_BYTES) throw failure("bad_request", `the query exceeds ${MAX_QUERY_BYTES} bytes`, "shorten it");
     return this.#send("GET", "find", { query: { text: text.toWellFormed(), ...query }, signal, waitMs: this.#session.timeoutMs });
   }
 
   /** Posts one item. Its key must be new, unless the item is the same and you give `acceptIdentical`. */
-  async post(
-    key: string,
-    value: unknown,
-    options: api.ItemOptions & api.WriteOptions & { acceptIdentical?: boolean } = {},
-  ): Promise<api.Posted> {
+  async post(key: string, value: unknown, options: PostOptions = {}): Promise<api.Posted> {
     const { lease, signal, idempotencyKey, acceptIdentical, ...item } = options;
     const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
     return this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
@@ -182,14 +174,9 @@ export class Board {
   async #callTool(name: string, body: unknown, attempt?: Attempt, signal = attempt?.lease.job.signal): Promise<string> {
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
     const headers = { ...this.#origin(attempt), "raftboard-agent": this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "" };
-    // A view tells the jobs of one name apart only by the id of their loop.
-    const query = name === "bb_view" && !this.#namedAgent && attempt?.lease.session === this.#session ? { loop: attempt.slot.loop } : {};
-    try {
-      return (await this.#session.send("POST", `tools/${name}`, { body, query, headers, signal, waitMs: LONGEST_WAIT_MS })).text;
-    } catch (error) {
-      if (error instanceof RaftboardError && error.details.text) return error.details.text;
-      throw error;
-    }
+    const [path, call] = [`tools/${name}`, { body, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true }];
+    const ofJob = !this.#namedAgent && attempt?.lease.session === this.#session;
+    return (await (ofJob ? attempt.callTool(path, call) : this.#session.send("POST", path, call))).text;
   }
 
   /** Frees the locks, claims and idempotency keys of this client, which otherwise expire. A process can exit without it. */

@@ -18,11 +18,7 @@ export interface Exchange {
   sent?: boolean;
 }
 
-export interface Reply {
-  status: number;
-  headers: http.IncomingHttpHeaders;
-  body: Buffer;
-}
+export type Reply = { status: number; headers: http.IncomingHttpHeaders; body: Buffer };
 
 /** The server is not a node of this cluster, so it has done nothing. */
 export class WrongServer extends Error {}
@@ -55,7 +51,7 @@ export class Endpoint {
       access.tls.ca ??= certificates(body.toString()).find((one) => fingerprint(one) === access.pin);
       if (!access.tls.ca) throw new WrongServer("it lacks the authority of the login string");
     }
-    return this.#run(exchange, { agent: this.#agent, allowPartialTrustChain: true, ...access.tls });
+    return this.#run(exchange, { agent: this.#agent, rejectUnauthorized: true, allowPartialTrustChain: true, ...access.tls });
   }
 
   closeIdle(): void {
@@ -66,6 +62,7 @@ export class Endpoint {
     const { method, headers, patienceMs, signal } = exchange;
     const path = this.url.pathname.replace(/\/+$/, "") + exchange.target;
     const request = this.#transport.request(this.url, { ...options, method, path, headers });
+    const authorization = headers?.authorization;
     const waitsUntil = now() + (exchange.waitMs ?? 0);
     let [received, over] = [0, false];
     const abort = (error: unknown) => over || request.destroy(error instanceof Error ? error : undefined);
@@ -74,18 +71,15 @@ export class Endpoint {
       await new Promise(setImmediate); // After a busy spell of this process, timers run before the answer is read.
       if (over || received > before) return;
       if (!exchange.sent || now() > waitsUntil + patienceMs / 2) return abort(new Silence("it did not answer in time"));
-      this.#probe ??= this.send({ method: "GET", target: "/v1/whoami", headers: credentialsIn(headers), patienceMs }).finally(() => {
-        this.#probe = undefined;
-      });
+      const asking = { method: "GET", target: "/v1/whoami", headers: authorization ? { authorization } : undefined, patienceMs };
+      this.#probe ??= this.send(asking).finally(() => (this.#probe = undefined));
       return this.#probe.catch(abort);
     }, patienceMs);
     signal?.addEventListener("abort", abort);
 
     return new Promise<Reply>((resolve, reject) => {
-      const connected = () => (exchange.sent = true);
-      request.on("socket", (socket) =>
-        request.reusedSocket ? connected() : socket.once(this.#transport === https ? "secureConnect" : "connect", connected),
-      );
+      const [ready, connected] = [this.#transport === https ? "secureConnect" : "connect", () => (exchange.sent = true)];
+      request.on("socket", (socket) => (request.reusedSocket ? connected() : socket.once(ready, connected)));
       request.on("error", (error: NodeJS.ErrnoException) => {
         reject(!exchange.sent && /CERT|SSL|EPROTO|SIGNATURE/.test(error.code ?? "") ? new WrongServer(error.message) : error);
       });
@@ -107,5 +101,3 @@ export class Endpoint {
     });
   }
 }
-
-const credentialsIn = (headers: Exchange["headers"]) => (headers?.authorization ? { authorization: headers.authorization } : undefined);

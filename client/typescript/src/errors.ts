@@ -12,6 +12,9 @@ export class RaftboardError extends Error {
   }
 }
 
+/** Every item would fail in the same way, so a job that does not catch this stops its worker. */
+export class StopWork extends RaftboardError {}
+
 /** A job throws this to park its item, because another attempt would fail too. */
 export class Permanent extends Error {
   override name = "Permanent";
@@ -24,7 +27,7 @@ export class RetryAfter extends Error {
 
   constructor(delay: number | string, reason = "the job asked for a delay") {
     super(reason);
-    const ms = typeof delay === "number" ? delay : Number.isNaN(Number(delay)) ? Date.parse(delay) - Date.now() : Number(delay) * 1000;
+    const ms = typeof delay === "number" ? delay : /^\s*[\d.]+\s*$/.test(delay) ? Number(delay) * 1000 : Date.parse(delay) - Date.now();
     if (Number.isNaN(ms)) throw new TypeError(`${delay} is no delay: give milliseconds, or the text of a header Retry-After`);
     this.delayMs = Math.min(Math.max(Math.ceil(ms), 1), 86_400_000);
   }

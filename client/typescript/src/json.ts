@@ -30,8 +30,7 @@ export function encode(value: unknown, path = "value", parents: unknown[] = []):
   const type = plain?.constructor?.name;
   const members = Object.prototype.toString.call(plain) === "[object Object]" && Object.entries(plain as object);
   // An instance without visible members keeps its state in private ones.
-  if (!members || (!members.length && type && type !== "Object"))
-    throw refuse(`has the type ${type}`, "use plain objects, arrays and null");
+  if (!members || (!members.length && type && type !== "Object")) throw refuse(`has the type ${type}`, "use plain objects and arrays");
   const defined = members.filter(([, one]) => one !== undefined);
   return `{${defined.map(([name, one]) => `${encode(name, path)}:${encode(one, `${path}.${name}`, inside)}`).join()}}`;
 }

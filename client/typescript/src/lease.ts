@@ -1,11 +1,11 @@
 // One lease, which is renewed until it ends.
 import { setMaxListeners } from "node:events";
-import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError } from "./errors.js";
+import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError, StopWork } from "./errors.js";
 import { type Call, PARTING, type Session } from "./session.js";
-import { backoff, now, pause } from "./time.js";
+import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer } from "./types.js";
 
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_IN_FLIGHT = 16; // A job may start thousands of steps at once.
 
 export class Lease {
   /** Tells the job to stop. */
@@ -15,6 +15,7 @@ export class Lease {
   /** A request has waited in vain for the cluster, or for room. */
   gaveUp = false;
   readonly #timers: { renewal?: NodeJS.Timeout; expiry?: NodeJS.Timeout; limit?: NodeJS.Timeout } = {};
+  readonly #turns = new Turns(MAX_IN_FLIGHT);
   #renewing: AbortController | undefined;
   #expiresAt = 0;
   #over = false;
@@ -23,22 +24,24 @@ export class Lease {
     readonly session: Session,
     readonly grant: Answer,
     private readonly draining: AbortSignal,
+    private readonly waitsForRoom: boolean,
   ) {
     setMaxListeners(0, this.job.signal);
   }
 
   /** `askedAt` is a moment before the board began to count. */
   async start(askedAt: number): Promise<void> {
-    const { time_limit_in_ms: limitMs, ttl_ms: ttlMs } = this.grant;
-    if (limitMs < LONGEST_TIMER_MS) this.#timers.limit = setTimeout(() => this.endedBy("time_limit"), limitMs);
+    const { time_limit_in_ms: limitMs = Infinity, ttl_ms: ttlMs } = this.grant;
+    this.#schedule("limit", now() + limitMs, () => this.endedBy("time_limit"));
     if (now() - askedAt < ttlMs / 3) this.#renewed(askedAt);
     // After a wait or a retry, the age of the grant is unknown.
     while (now() >= this.#expiresAt && !this.#over && !this.draining.aborted) await this.#renew();
   }
 
-  #schedule(timer: "renewal" | "expiry", at: number, task: () => void): void {
+  #schedule(timer: "renewal" | "expiry" | "limit", at: number, task: () => void): void {
     clearTimeout(this.#timers[timer]);
-    if (!this.#over) this.#timers[timer] = setTimeout(task, Math.min(Math.max(at - now(), 0), LONGEST_TIMER_MS));
+    // Only a time limit can be too far off for a timer, and the worker hears of that from the board.
+    if (!this.#over && at - now() < 2 ** 31 - 1) this.#timers[timer] = setTimeout(task, Math.max(at - now(), 0));
   }
 
   #renewed(askedAt: number): void {
@@ -73,6 +76,10 @@ export class Lease {
     return this.loss?.details.your_lease?.cause ?? "";
   }
 
+  get sending(): boolean {
+    return this.#turns.free < MAX_IN_FLIGHT;
+  }
+
   lose(error: RaftboardError): void {
     this.loss ??= error;
     this.stop();
@@ -87,19 +94,20 @@ export class Lease {
   }
 
   /** Outlasts an outage and a full board, because giving up would throw paid work away. A worker that drains waits only so long. */
-  async send(method: string, route: string, call: Call): Promise<Answer> {
-    const began = now();
+  send(method: string, route: string, call: Call): Promise<Answer> {
+    return this.#turns.take(() => this.#insist(method, `claims/${this.grant.lease}/${route}`, call, now()));
+  }
+
+  async #insist(method: string, path: string, call: Call, began: number): Promise<Answer> {
     const persists = () => !this.loss && !this.gaveUp && (!this.draining.aborted || now() < began + this.grant.ttl_ms);
     for (let failures = 0; ; failures++) {
       try {
-        return await this.session.send(method, `claims/${this.grant.lease}/${route}`, {
-          ...(this.gaveUp ? PARTING : { persists }),
-          ...call,
-        });
+        return await this.session.send(method, path, { ...(this.gaveUp ? PARTING : { persists }), ...call });
       } catch (error) {
         if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
         this.gaveUp ||= !persists();
         if (!hasCode(error, "limit_board_bytes") || !persists()) throw error;
+        if (!this.waitsForRoom) throw new StopWork(error.details);
         this.session.warnSeldom("room", `${this.grant.key} waits for room: ${error.message}`);
         await pause(backoff(failures));
       }

@@ -22,6 +22,8 @@ export interface Call extends RequestOptions {
   urgentMs?: number;
   /** The call outlasts its timeout for as long as this is true. */
   persists?: () => boolean;
+  /** A refusal with a text for the model counts as an answer. */
+  forModel?: boolean;
 }
 
 /** A series of idempotency keys that one call at a time uses. The board keeps only the newest, so a client never runs out. */
@@ -43,6 +45,7 @@ export class Session {
   readonly timeoutMs: number;
   readonly warn: (message: string) => void;
   incarnation: string | undefined;
+  rev = 0;
   readonly #name: string | undefined;
   readonly #endpoints: Endpoint[]; // The first is in use.
   readonly #lanes: Lane[] = [];
@@ -50,7 +53,6 @@ export class Session {
   readonly #warnedAt = new Map<string, number>();
   #answeredAt = 0;
   #crowded = false;
-  #rev = 0;
   #wentBack: Error | undefined;
 
   constructor(options: ConnectOptions) {
@@ -90,6 +92,7 @@ export class Session {
       } catch (error) {
         // The caller may repeat this key, so it must stay the newest of its lane.
         if (!(error instanceof RaftboardError) || error.details.proposed === "unknown") lane = undefined;
+        if (call.forModel && error instanceof RaftboardError && error.details.text) return error.details;
         throw error;
       } finally {
         if (lane) this.#lanes.push(lane);
@@ -107,7 +110,7 @@ export class Session {
     let [inDoubt, silences, waited] = [false, 0, 0];
     for (let tries = 1; ; tries++) {
       signal?.throwIfAborted();
-      const [endpoint, sentAt, seenRev, token] = [endpoints[0] as Endpoint, now(), this.#rev, this.access.token];
+      const [endpoint, sentAt, seenRev, token] = [endpoints[0] as Endpoint, now(), this.rev, this.access.token];
       const leftMs = call.persists?.() ? Infinity : began + waited + timeoutMs - sentAt;
       const patienceMs = Math.max(Math.min(firstTryMs * 2 ** Math.min(silences, 4), leftMs), Math.min(firstTryMs, 500));
       // Only an answer that arrives before this try ends can show that nothing was done.
@@ -167,9 +170,8 @@ export class Session {
   }
 
   #target(path: string, call: Call): string {
-    const pairs = Object.entries(call.query ?? {}).flatMap(([name, values]) =>
-      [values ?? []].flat().map((value) => `${name}=${encodeURIComponent(value)}`),
-    );
+    const pair = (name: string) => (value: string | number | boolean) => `${name}=${encodeURIComponent(value)}`;
+    const pairs = Object.entries(call.query ?? {}).flatMap(([name, values]) => [values ?? []].flat().map(pair(name)));
     const whole = path.startsWith("/") ? path : `/v1/boards/${this.board}/${path}`;
     return whole.split("/").map(encodeURIComponent).join("/") + (pairs.length ? `?${pairs.join("&")}` : "");
   }
@@ -194,7 +196,7 @@ export class Session {
     this.#crowded ||= "raftboard-forget-lane" in headers;
     const rev = Number(headers["raftboard-rev"]);
     if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return;
-    this.#rev = Math.max(this.#rev, rev);
+    this.rev = Math.max(this.rev, rev);
     if (rev >= seenRev || call.waitMs || headers["idempotent-replayed"] || headers["raftboard-stale"]) return;
     // Some answers rightly name an earlier revision, so the board itself is asked. If that fails, the next answer is checked.
     const board = await this.send("GET", `/v1/boards/${this.board}`, { urgentMs: FIRST_TRY_MS }).catch(() => undefined);
@@ -223,6 +225,7 @@ function parse({ status, headers, body }: Reply, call: Call): Answer {
   }
   const message = `a proxy or another server answered ${status} ${JSON.stringify(body.toString("utf8", 0, 100))}`;
   if (status === 413) return { code: "too_large", field: "proxy", message, hint: "raise the proxy's limit on request bodies to 4 MiB" };
+  if (status === 414 || status === 431) return { code: "too_large", message: "the URL is too long", hint: "shorten the query or summary" };
   if (status === 429) return { code: "limit_requests", status, message, retry_after_ms: Number(headers["retry-after"]) * 1000 || 0 };
   // A proxy that answers 5xx or 408 may have passed the request on.
   throw status >= 300 && status < 500 && status !== 408 ? new WrongServer(message) : new Error(message);

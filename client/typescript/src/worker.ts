@@ -8,7 +8,7 @@ import { Journal, Reporter } from "./journal.js";
 import { Lease } from "./lease.js";
 import { countQueue } from "./queue.js";
 import { type Call, PARTING, randomName, type Session } from "./session.js";
-import { backoff, every, now, pause, Turns } from "./time.js";
+import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 
 const WAIT_MS = 600_000;
@@ -16,6 +16,7 @@ const PRESENCE_MS = 10_000; // A third of the time for which a loop may be silen
 const PASSED_OVER_MS = 2000; // The reason may go away sooner than the board expects.
 const DEFAULT_ATTEMPTS = 3;
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
+const isWhole = (value: number, least: number, most: number) => Number.isInteger(value) && value >= least && value <= most;
 
 export class Worker {
   readonly #id = randomName();
@@ -44,8 +45,8 @@ export class Worker {
 
   async run(): Promise<WorkSummary> {
     const { concurrency = 1, handleSignals = true, signal, ttlMs, timeLimitMs, retryAfterMs = 0 } = this.options;
-    if (!Number.isInteger(concurrency) || concurrency < 1) throw new RangeError("concurrency must be a whole number, 1 or more");
-    if (!Number.isInteger(retryAfterMs) || retryAfterMs < 0) throw new RangeError("retryAfterMs must be a whole number, 0 or more");
+    if (!isWhole(concurrency, 1, Infinity)) throw new RangeError("concurrency must be a whole number, 1 or more");
+    if (!isWhole(retryAfterMs, 0, 86_400_000)) throw new RangeError("retryAfterMs must be a whole number from 0 to 86400000, a day");
     if (typeof this.fn !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
     if (signal?.aborted) return this.#summary;
     const drain = () => this.#drain.abort();
@@ -54,13 +55,10 @@ export class Worker {
 
     const over = new AbortController();
     const call = { signal: over.signal };
-    const tasks = [
-      () => this.#noticeEndings(call),
-      () => this.#reporter.send(call),
-      () => this.#stayPresent(call),
-      () => this.#stopIfEmpty(),
-    ];
-    const chores = tasks.map((task) => every(1000, over.signal, () => task().catch(() => {}))); // Claims and renewals report the trouble.
+    const repeat = async (task: (call: Call) => Promise<unknown>) => {
+      while (await pause(1000, over.signal)) await task.call(this, call).catch(() => {}); // Claims and renewals report the trouble.
+    };
+    const chores = [this.#noticeEndings, this.#stayPresent, this.#stopIfEmpty, () => this.#reporter.send(call)].map(repeat);
     try {
       this.#claim = { next: this.pattern, ttl_ms: ttlMs, time_limit_ms: timeLimitMs, max_attempts: await this.#attemptLimit() };
       this.#standing.loop = await this.#openLoop(this.#id, this.#untilDrained);
@@ -86,8 +84,7 @@ export class Worker {
     this.#stop();
     if (!this.#signalled) {
       this.#signalled = true;
-      if (this.#running.size)
-        this.session.warn("the worker stops when its running jobs have ended; a second signal gives their items back");
+      if (this.#running.size) this.session.warn("the worker stops when its jobs have ended; a second signal gives their items back");
       return;
     }
     await Promise.allSettled([...this.#running].map((attempt) => attempt.abandon()));
@@ -111,7 +108,7 @@ export class Worker {
         failures = 0;
       } catch (error) {
         const loopEnded = hasCode(error, "loop_ended", "not_found") && error.details.loop;
-        const passes = isTransient(error) || hasCode(error, "limit_leases", "limit_board_bytes");
+        const passes = isTransient(error) || hasCode(error, "limit_leases", ...(this.options.untilEmpty ? [] : ["limit_board_bytes"]));
         if (passes) this.session.warnSeldom("claim", `the worker could not claim: ${error}`);
         else if (!loopEnded && !isLeaseLost(error)) this.#stop(error);
         await this.#closeLoop(slot);
@@ -122,7 +119,7 @@ export class Worker {
   }
 
   async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
-    const lease = new Lease(this.session, grant, this.#draining);
+    const lease = new Lease(this.session, grant, this.#draining, !this.options.untilEmpty);
     const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot);
     this.#running.add(attempt);
     try {

@@ -35,6 +35,13 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     assert.equal((await board.post("claims/a", 1, { acceptIdentical: true })).existing, 1);
   });
 
+  test("a very long URL is refused, and not taken for an outage", async () => {
+    const board = await connect({ ...(await freshBoard(node)).options, timeoutMs: 10_000 });
+    const long = "x".repeat(300_000);
+    await assert.rejects(board.append("facts/a", 1, { summary: long }), { code: "too_large" });
+    await assert.rejects(board.search(long), { code: "too_large" });
+  });
+
   test("mutate retries three times, revives a deleted key and keeps files", async () => {
     const { board } = await freshBoard(node);
     let runs = 0;

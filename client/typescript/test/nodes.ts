@@ -40,11 +40,11 @@ export async function freeAddress(): Promise<string> {
 export type Node = { url: string; grpc: string; dir: string; process: ChildProcess };
 
 /** The node ends with this process, when its standard input closes. */
-export async function startNode(name = "n0", secure: string[] = []): Promise<Node> {
+export async function startNode(name = "n0", secure: string[] = [], ...more: string[]): Promise<Node> {
   const [http, grpc, raft, dir] = [await freeAddress(), await freeAddress(), await freeAddress(), resolve(mkdtempSync("node-"))];
   const addresses = [`--http-addr=${http}`, `--grpc-addr=${grpc}`, `--raft-addr=${raft}`, "--admin-addr="];
   const flags = secure.length ? secure : ["--auth=off", "--bootstrap-expect=1", `--join=${grpc}`];
-  const child = spawn(binary, ["demo-node", `--node-name=${name}`, `--data-dir=${dir}`, ...addresses, ...flags], {
+  const child = spawn(binary, ["demo-node", `--node-name=${name}`, `--data-dir=${dir}`, ...addresses, ...flags, ...more], {
     stdio: ["pipe", "ignore", "ignore"],
   });
   child.unref();

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { describe, test } from "node:test";
 import { type Board, connect, type Job, PauseWorker, Permanent, RetryAfter } from "raftboard";
 import { freshBoard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
@@ -32,7 +33,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
   });
 
   test("a step returns what a later attempt sees, and does not start after a cancel", async () => {
-    const { board } = await withItems("a");
+    const { board, command } = await withItems("a");
     const seen: unknown[] = [];
     const job = async (job: Job) => {
       const date: string = await job.step("a b&ü/+", () => new Date(job.attempt));
@@ -43,6 +44,85 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     };
     assert.deepEqual(await board.work("claims/*", job, quickly), { done: 0, failed: 1, givenBack: 0, cancelled: 1, lost: 0 });
     assert.deepEqual(seen, ["ran", new Date(1).toJSON(), null, new Date(1).toJSON(), null]);
+    assert.match(await command("logs", "claims/a"), /the step nothing has run before, so its stored result is used/);
+  });
+
+  test("when one of several steps fails, those that run are stored and no other begins", async () => {
+    const { board, warnings } = await withItems("a");
+    const paid: string[] = [];
+    const job = (job: Job) => {
+      const pay = (name: string) => job.step(name, () => paid.push(`${name} ${job.attempt}`) && until(() => warnings.length));
+      const fails = () => until(() => paid.length).then(() => assert.equal(job.attempt, 2));
+      return Promise.all([pay("first").then(() => pay("second")), job.step("fails", fails)]);
+    };
+    await board.work("claims/*", job, quickly);
+    assert.deepEqual(paid, ["first 1", "second 2"]);
+  });
+
+  test("a step that outlives its failed job by a ttl is told to stop", async () => {
+    const { board } = await withItems("a");
+    let signal: AbortSignal | undefined;
+    const job = (job: Job) => {
+      signal ??= job.signal;
+      return job.attempt > 1 || new Promise((_, reject) => job.step("hangs", () => new Promise(() => reject(new Error("too slow")))));
+    };
+    const { failed } = await board.work("claims/*", job, { ...quickly, ttlMs: 3000 });
+    assert.deepEqual([failed, signal?.aborted], [1, true]);
+  });
+
+  test("many steps share a few connections, and one that nobody awaits does not end the process", async (t) => {
+    const { board, env } = await withItems("a");
+    const code = `await board.work("claims/*", async (job) => {
+      job.step("not awaited", () => Promise.reject(new Error("no")));
+      const sockets = () => process.getActiveResourcesInfo().filter((kind) => kind === "TCPSocketWrap").length;
+      return Math.max(...await Promise.all(Array.from({ length: 200 }, (_, i) => job.step("s" + i, sockets))));
+    }, { untilEmpty: true });`;
+    assert.deepEqual(await startProgram(t, env, code).exit, [0, null]);
+    const most = Number((await resultsOf(board))[0]?.result);
+    assert.ok(most > 1 && most < 50, `${most} connections`);
+  });
+
+  test("below level 5 a step stops the worker and uses no attempt, unless the job catches the error", async () => {
+    const { board } = await freshBoard(await startNode("old", [], "--max-feature-level=4"));
+    await board.post("claims/a", 1);
+    const step = (job: Job) => job.step("s", () => assert.fail("it ran"));
+    await assert.rejects(board.work("claims/*", step, quickly), { code: "not_active" });
+    await board.work("claims/*", (job) => step(job).catch(() => job.attempt), quickly);
+    assert.equal((await resultsOf(board))[0]?.result, 1);
+  });
+
+  test("a hook may refuse a step, a result or a reason, and the worker goes on", async () => {
+    const hooks = resolve(mkdtempSync("hooks-"));
+    const script = `while read -r line; do case $line in *hunter2*) echo '{"reject":"no passwords"}';; *) echo '{}';; esac; done`;
+    writeFileSync(`${hooks}/before-write`, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+    const { board } = await freshBoard(await startNode("hooked", [], `--hooks=${hooks}`));
+    const run = async (key: string, job: (job: Job) => unknown) => {
+      await board.post(key, 1);
+      return board.work(key, job, { ...quickly, maxAttempts: 1 }).catch((error) => error.details.parked[0].reason);
+    };
+    assert.match(await run("claims/step", (job) => job.step("s", () => "hunter2").then(() => 1)), /no passwords/);
+    assert.match(await run("claims/result", () => "hunter2"), /no passwords/);
+    assert.match(await run("claims/reason", () => assert.fail("hunter2")), /a hook rejected the reason/);
+    let runs = 0;
+    const { givenBack, done } = await run("claims/delay", (job) =>
+      runs++ ? job.log("hunter2") : Promise.reject(new RetryAfter(1, "hunter2")),
+    );
+    assert.deepEqual([givenBack, done], [1, 1]);
+  });
+
+  test("a job does not use up the news of another", async () => {
+    const { board, command } = await withItems("a", "b");
+    const tools = await board.tools();
+    const hears = async () => /plan has changed/.test(`${await tools.bb_claims?.execute({})}`);
+    const heard: boolean[] = [];
+    let running = 0;
+    const job = async () => {
+      if (++running === 2) await command("set", "plan", '"rebase"', "--as=bob");
+      else await until(() => heard.length);
+      heard.push(await hears(), await hears());
+    };
+    await board.work("claims/*", job, { ...quickly, concurrency: 2 });
+    assert.deepEqual(heard, [true, false, true, false]);
   });
 
   test("a result outlasts an outage that is longer than the timeout", async (t) => {
@@ -111,13 +191,14 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     ["a large result", () => "x".repeat(600_000), 1, /too large.*max_value_bytes/],
     ["a huge result", () => "x".repeat(5 << 20), 1, /too large/],
     ["NaN", () => ({ score: NaN }), 1, /result.score cannot be encoded/],
+    ["a missing Retry-After", () => Promise.reject(new RetryAfter(null as never)), 3, /is no delay/],
     ["a large step", (job) => job.step("s", () => "x".repeat(600_000)), 1, /step "s".*too large/],
     ["a Map in a step", (job) => job.step("s", () => new Map()), 1, /step "s".*Map/],
   ];
   for (const [name, job, runs, reason] of failures) {
     test(`${name} parks the item after run ${runs}`, async () => {
       const { board } = await withItems("a");
-      const { details } = await board.work("claims/*", job, quickly).catch((error) => error);
+      const { details } = await board.work("claims/*", job, { ...quickly, signal: AbortSignal.timeout(30_000) }).catch((error) => error);
       assert.match(details.parked[0].reason, reason);
       assert.equal(details.summary.failed, runs);
     });
@@ -135,11 +216,16 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.equal((await board.work("claims/*", (job) => assert.ok(job.slot), { ...quickly, concurrency: 2 })).done, 20);
   });
 
-  test("a result waits for room", async () => {
+  test("a result waits for room, but with untilEmpty the worker gives the item back and stops", async () => {
     const { board, command, warnings } = await freshBoard(node, "max_board_bytes=1048576");
     await board.post("claims/a", 1);
     for (const text of "ab") await board.append("facts/a", text.repeat(450_000));
-    const working = board.work("claims/*", (job) => job.step("s", () => "x".repeat(500_000)), { ...quickly, maxAttempts: 1 });
+    const large = () => "x".repeat(500_000);
+    const step = (job: Job) => job.step("s", large);
+    const options = { ...quickly, maxAttempts: 1, ttlMs: 10_000, signal: AbortSignal.timeout(30_000) };
+    for (const job of [step, large]) await assert.rejects(board.work("claims/*", job, options), { code: "limit_board_bytes" });
+    const stop = new AbortController();
+    const working = board.work("claims/*", (job) => step(job).finally(() => stop.abort()), { maxAttempts: 1, signal: stop.signal });
     await Promise.race([working, until(() => /waits for room/.test(warnings.join()))]);
     assert.match(warnings.join(), /waits for room/);
     await command("board", "settings", "max_board_bytes=104857600");
@@ -256,6 +342,10 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     const { board, options } = await freshBoard(node);
     await assert.rejects(
       board.work("claims/*", () => 1, { concurrency: 0 }),
+      RangeError,
+    );
+    await assert.rejects(
+      board.work("claims/*", () => 1, { ...quickly, retryAfterMs: 2 ** 32 }),
       RangeError,
     );
     await assert.rejects(
