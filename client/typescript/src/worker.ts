@@ -30,7 +30,7 @@ export class Worker {
   #claim: Answer = {};
   #error: unknown;
   #counting = false;
-  #signalled = false;
+  #signals = 0;
   #standing: { loop?: string; at: number; draining: boolean } = { at: now(), draining: false };
 
   constructor(
@@ -55,8 +55,10 @@ export class Worker {
 
     const over = new AbortController();
     const call = { signal: over.signal };
+    // A restore voids every lease. Claims and renewals report any other trouble.
+    const onError = (error: unknown) => hasCode(error, "reset") && [...this.#running].map(({ lease }) => lease.lose(error));
     const repeat = async (task: (call: Call) => Promise<unknown>) => {
-      while (await pause(1000, over.signal)) await task.call(this, call).catch(() => {}); // Claims and renewals report the trouble.
+      while (await pause(1000, over.signal)) await task.call(this, call).catch(onError);
     };
     const chores = [this.#noticeEndings, this.#stayPresent, this.#stopIfEmpty, () => this.#reporter.send(call)].map(repeat);
     try {
@@ -82,8 +84,7 @@ export class Worker {
 
   readonly #onSignal = async (signal: NodeJS.Signals) => {
     this.#stop();
-    if (!this.#signalled) {
-      this.#signalled = true;
+    if (++this.#signals === 1) {
       if (this.#running.size) this.session.warn("the worker stops when its jobs have ended; a second signal gives their items back");
       return;
     }
@@ -146,9 +147,8 @@ export class Worker {
         for (asked = await this.#ask(slot, WAIT_MS); !settled(); asked = await this.#ask(slot, WAIT_MS)) await rest();
       });
     }
-    if (asked.grant.lease) return asked;
-    await rest(); // It rests without the turn, which a healthier slot needs.
-    return undefined;
+    if (!asked.grant.lease) await rest(); // It rests without the turn, which a healthier slot needs.
+    return asked.grant.lease ? asked : undefined;
   }
 
   async #ask(slot: Slot, waitMs: number): Promise<Granted> {

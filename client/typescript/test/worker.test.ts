@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, test } from "node:test";
 import { type Board, connect, type Job, PauseWorker, Permanent, RetryAfter } from "raftboard";
-import { freshBoard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
+import { freshBoard, raftboard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
 
 const node = await startNode();
 const quickly = { untilEmpty: true, retryAfterMs: 0, handleSignals: false };
@@ -175,6 +175,21 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.equal((await working).cancelled, 1);
     const log = JSON.stringify(await board.request("GET", "logs", { query: { key: "claims/a" } }));
     for (const part of ["calling with ***\\ngoodbye", "half", '"usd":3']) assert.ok(log.includes(part), log);
+  });
+
+  test("a restored board stops a job long before its renewal, and ends the worker", async () => {
+    const own = await startNode("restored");
+    const { board } = await freshBoard(own);
+    const command = (...args: string[]) => raftboard(...args, `--endpoints=${own.grpc}`);
+    await board.post("claims/a", 1);
+    await command("snapshot", "save", `${own.dir}.snap`);
+    let stopped = false;
+    const job = async (job: Job) => {
+      await command("snapshot", "restore", `${own.dir}.snap`, "--yes");
+      stopped = await until(() => job.signal.aborted);
+    };
+    await assert.rejects(board.work("claims/*", job, { ...quickly, ttlMs: 600_000 }), { code: "reset" });
+    assert.ok(stopped);
   });
 
   test("each item runs once although answers are lost", async (t) => {
