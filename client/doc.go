@@ -1,4 +1,4 @@
-// Package client is the Go client of raftboard.
+// Package client is the Go client of raftboard. Begin with [raftboard/client/typed], which needs no protobuf types.
 //
 // A work queue takes four calls. [Dial] makes a client, [Board.PostAll] posts items, [Board.Work] runs a
 // function for each item on any number of machines, and [Board.Results] reads what the function returned:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -51,9 +52,7 @@ func (s jobStep) run(ctx context.Context, fn func(context.Context) ([]byte, erro
 	case err != nil:
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
 	case len(stored.Steps) > 0:
-		if s.lease != nil {
-			_, _ = fmt.Fprintf(s.lease.Stderr(), "the step %s has run before, so its stored result is used\n", s.name)
-		}
+		s.noteSkipped(stored.Steps[0].Step)
 		return stored.Steps[0].Step.Value, nil
 	}
 	result, err := fn(ctx)
@@ -70,6 +69,16 @@ func (s jobStep) run(ctx context.Context, fn func(context.Context) ([]byte, erro
 		return nil, s.notStored(err)
 	}
 	return result, nil
+}
+
+func (s jobStep) noteSkipped(step *boardpb.JobStep) {
+	notice := attempttext.SkippedStep(step, s.ref.GetGeneration())
+	if s.lease != nil {
+		_, _ = fmt.Fprintln(s.lease.Stderr(), notice)
+	}
+	if w := s.loop.worker; w != nil && step.Generation == s.ref.GetGeneration() {
+		w.report(fmt.Errorf("%s: %s", s.ref.GetKey(), notice))
+	}
 }
 
 func (s jobStep) store(ctx context.Context, result []byte) error {

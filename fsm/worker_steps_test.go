@@ -165,3 +165,14 @@ func TestForksAndBackupsHaveTheStepsOfTheirTime(t *testing.T) {
 		t.Errorf("the restore of a step without an item: %v", got)
 	}
 }
+
+func TestAWaitingItemThatForgetsItsStepsGetsTheNote(t *testing.T) {
+	r := queueOfItems(t, 1)
+	grant := r.must("claim claims/0")
+	r.storeSteps(grant, 1)
+	r.ends("release", grant)
+	r.must(`op retry_items {items {pattern: "claims/0"} forget_steps: true note: "again"}`)
+	if got := r.must("claim claims/0"); got.Retried.GetNote() != "again" || countSteps(r.board(), "claims/0") > 0 {
+		t.Error(got)
+	}
+}

@@ -48,8 +48,10 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	goesBack := r.selects(l)
 	if r.onlyForgets(l) {
 		if r.tally.Changed++; !r.items.DryRun {
-			r.changes++
-			r.x.ForgetSteps(l)
+			r.changes += weight(len(l.Needs) + len(l.After))
+			if r.x.ForgetSteps(l); r.note != "" || l.Status() == delayed {
+				board.Requeue(r.x, l, r.note)
+			}
 		}
 	}
 	if goesBack {

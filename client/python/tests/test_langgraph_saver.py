@@ -364,3 +364,24 @@ def test_a_later_attempt_has_the_files_of_its_graph(board, in_a_node, runs):
     board.post("claims/a", 0)
     board.work("claims/*", job, until_empty=True, max_attempts=2, retry_after=0)
     assert (ran, len(board.get("claims/a").attachments)) == (runs, 1 + in_a_node)
+
+
+@pytest.mark.parametrize("in_a_node", [True, False])
+def test_files_and_an_open_question(board, in_a_node):
+    def draft(state):
+        (lease.output_dir / "a.txt").touch() if in_a_node else None
+        return {"log": [lease.generation]}
+
+    saver = RaftboardSaver(board)
+    graph = chain(draft, lambda _: {"log": [interrupt("good?")]}).compile(checkpointer=saver)
+    board.post("claims/a", 0)
+    with board.claim("claims/a") as lease:
+        saver.run("t", graph, {"log": []})
+        (lease.output_dir / "b.txt").touch()
+        saver.run("t", graph, Command(resume="yes"))
+    with board.claim("claims/a") as lease:
+        if in_a_node:
+            with pytest.raises(ValueError, match="first run it with its input"):
+                saver.run("t", graph, Command(resume="yes"))
+        assert saver.run("t", graph, {"log": []})["log"] == ([2] if in_a_node else [1, "yes"])
+    assert ("resumes from its last checkpoint" in str(board.logs("claims/a").json)) != in_a_node

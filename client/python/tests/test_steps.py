@@ -275,3 +275,9 @@ def test_an_item_that_waits_can_forget_its_steps(board):
     assert stored(board)
     board.retry("claims/a", forget_steps=True)
     assert not stored(board)
+
+
+def test_a_name_that_one_attempt_uses_twice_gets_a_warning(board, caplog):
+    with board.claim("claims/a") as lease:
+        assert [lease.step("page", function) for function in (list, never)] == [[], []]
+    assert "give each step its own name" in caplog.text

@@ -135,12 +135,16 @@ export class Attempt {
     if (!/^[^\p{Cc}\p{Cs}]+$/u.test(name) || typeof name !== "string" || Buffer.byteLength(name) > 256) {
       throw new TypeError("give the step a name of 1 to 256 bytes without control characters");
     }
+    if (typeof fn !== "function") throw new TypeError(`a step takes a function, not its result: write step("${name}", () => …)`);
     const found = await this.lease.send("GET", "steps", { query: { name }, signal: this.lease.job.signal }).catch((error) => {
       throw isUnsupported(error) ? new StopWork(NO_STEPS) : error;
     });
     if (this.#failed) throw failure("no_lease", `the job has failed, so the step ${name} does not begin`, "stop the work");
     if (found.steps.length) {
-      this.journal.log(`the step ${name} has run before, so its stored result is used`);
+      const again = found.steps[0].generation === this.lease.grant.generation;
+      const warning = `the step ${name} has already run in this attempt, and gives that result; give each step its own name`;
+      this.journal.log(again ? warning : `the step ${name} has run before, so its stored result is used`);
+      if (again) this.lease.session.warn(`${this.lease.grant.key}: ${warning}`);
       return found.steps[0].value;
     }
     const value = (await fn()) ?? null;

@@ -27,6 +27,7 @@ export function encode(value: unknown, path = "value", parents: unknown[] = []):
   if (parents.includes(plain) || parents.length > MAX_DEPTH) throw refuse("contains itself, or is nested too deeply", "flatten it");
   const inside = [...parents, plain];
   if (Array.isArray(plain)) return `[${Array.from(plain, (one, i) => encode(one, `${path}[${i}]`, inside)).join()}]`;
+  if (plain instanceof Promise) throw refuse("has the type Promise", "await it");
   const type = plain?.constructor?.name;
   const members = Object.prototype.toString.call(plain) === "[object Object]" && Object.entries(plain as object);
   // An instance without visible members keeps its state in private ones.

@@ -63,6 +63,7 @@ var Actions = map[string]Action{
 	"claims-parked":     {"claims", "[$1 ]--parked", readsBoard, "GET /claims?state=parked[&pattern=$1]"},
 	"failures":          {"failures", "$1", readsBoard, "GET /failures?pattern=$1"},
 	"logs":              {"logs", "$1", readsBoard, "GET /logs?key=$1"},
+	"steps":             {"steps", "$1", readsBoard, "GET /steps/$1"},
 	"complete":          {"complete", "$1", inLoop, ""},
 	"fail":              {"fail", "$1", inLoop, ""},
 	"force-release":     {"release", "$1 --force --reason TEXT", inLoop, `POST /items/release with {"key":$1}`},

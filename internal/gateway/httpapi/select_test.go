@@ -47,3 +47,12 @@ func TestOnlyTheSelectedPageCountsAsRead(t *testing.T) {
 		}
 	})
 }
+
+func TestASelectionDoesNotSortByLongLists(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /append/facts/a", `{"n":1,"list":[`+strings.Repeat("0,", 127)+`0]}`)
+		c.call(200, "GET /select?pattern=facts/*&order=n", "")
+		c.call(400, "GET /select?pattern=facts/*&order=list", "").want(`{"field":"order"}`)
+	})
+}

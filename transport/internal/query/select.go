@@ -15,7 +15,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-const maxSelectedBytes, maxOrderPaths = 1 << 20, 16
+const maxSelectedBytes, maxOrderPaths, maxOrderParts = 1 << 20, 16, 128
 
 type candidate struct {
 	id    int // in the ranking
@@ -44,6 +44,10 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 				for _, path := range q.Select.Order {
 					row.order = append(row.order, jsonmatch.At(value, path))
 				}
+				if partsOf(row.order) > maxOrderParts { // each takes many times its bytes until the sort is over
+					return refusal.BadField("order", fmt.Sprintf("in %s, the paths of order lead to over %d values", row.ref, maxOrderParts),
+						"sort by texts, numbers or short lists")
+				}
 				rows = append(rows, row)
 			}
 			if !s.spend(cost+len(e.Value)) || q.Text != "" && !s.read(record{entry: e}) {
@@ -53,7 +57,15 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 		}
 		after, more = next, next != ""
 	}
-	slices.SortStableFunc(rows, func(a, b candidate) int { return jsonmatch.Compare(a.order, b.order) })
+	slices.SortStableFunc(rows, func(a, b candidate) int {
+		if !s.spend(0) {
+			return 0
+		}
+		return jsonmatch.Compare(a.order, b.order)
+	})
+	if s.stopped {
+		return SearchTooSlow()
+	}
 	if q.Select.Distinct {
 		rows = slices.CompactFunc(rows, func(a, b candidate) bool { return jsonmatch.Compare(a.order, b.order) == 0 })
 	}
@@ -71,4 +83,19 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	}
 	answer.Answer = &wirepb.ReadResponse_Find{Find: out}
 	return nil
+}
+
+// partsOf counts the values within a decoded one, at any depth.
+func partsOf(value any) (n int) {
+	switch v := value.(type) {
+	case []any:
+		for _, part := range v {
+			n += 1 + partsOf(part)
+		}
+	case map[string]any:
+		for _, part := range v {
+			n += 1 + partsOf(part)
+		}
+	}
+	return n
 }

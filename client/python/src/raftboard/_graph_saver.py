@@ -69,13 +69,20 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         for each in graph, *dict(graph.get_subgraphs(recurse=True)).values():
             if any(options.get(at) or getattr(each, f"{at}_nodes", ()) for at in _BREAKPOINTS):
                 raise ValueError(f"resuming would run past {' or '.join(_BREAKPOINTS)}: call interrupt() in a node")
+        place, name = self._place(), digest(str(thread_id))
+        is_first_run = isinstance(place, Steps) and name not in _known_threads.get(place.hold, ())
         thread, config = self._thread(thread_id), config or {}
-        if isinstance(place := self._place(), Steps):
-            wrote = await self._run(place.read(f"wrote-files/{digest(str(thread_id))}"))
+        if isinstance(place, Steps):
+            _known_threads[place.hold][name] = place.hold.workspace.files_of_result()
+            wrote = await self._run(place.read(f"wrote-files/{name}"))
             if wrote.value not in (None, place.hold.grant["generation"]):
+                if isinstance(input, Command):
+                    raise ValueError("this attempt lacks the files that the graph wrote: first run it with its input")
                 await self._run(thread.prune())
                 await self._run(place.commit({wrote.name: None}, {}))
         resumes = not isinstance(input, Command) and await self._newest(thread.folder_of("", None), 1)
+        if resumes and is_first_run and isinstance(place, Steps):
+            place.hold.journal.write(f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n")
         config = {**config, "configurable": config.get("configurable", {}) | {"thread_id": thread_id}}
         return {"input": None if resumes else input, "config": config, "durability": "sync"} | options
 

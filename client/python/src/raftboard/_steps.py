@@ -87,7 +87,10 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
     if name.startswith(GRAPH_PREFIX):
         raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
     if rows := await run(read(hold, [name])):
-        hold.journal.write(f"the step {name} has run before, so its stored result is used\n")
+        if rows[0]["generation"] == hold.grant["generation"]:
+            _warn(hold, name, "has already run in this attempt, and gives that result; give each step its own name")
+        else:
+            hold.journal.write(f"the step {name} has run before, so its stored result is used\n")
         try:
             return from_json(returns, rows[0]["value"])
         except Exception as error:  # A class may refuse a value with any exception.
@@ -106,9 +109,7 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
         raise unfit from error
     value = from_json(returns, decode(data))  # A value of the wrong type is not stored, or every attempt would get it.
     if hold.workspace.files_of_result() != files:  # An attempt that skipped the step would lack them.
-        notice = f"the step {name} has changed the job's files, so it is not stored, and a later attempt runs it again"
-        hold.journal.write(notice + "\n")
-        log.warning("%s: %s", hold.name, notice)
+        _warn(hold, name, "is not stored, because the job's files changed while it ran")
         return value
     storing = hold.session.engine.clean_up(store(hold, {name: data}))
     try:
@@ -120,3 +121,8 @@ async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], An
     finally:
         storing.cancel()
     return value
+
+
+def _warn(hold: Hold, step: str, notice: str) -> None:
+    hold.journal.write(f"the step {step} {notice}\n")
+    log.warning("%s: the step %s %s", hold.name, step, notice)

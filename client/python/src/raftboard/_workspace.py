@@ -1,6 +1,7 @@
 """The directories of one attempt. They are made when they are first used, and removed when it ends."""
 
 import os
+import re
 import tempfile
 import threading
 from collections.abc import Callable
@@ -59,10 +60,12 @@ class Workspace:
         """List the outputs, and the tree of `work --git`, with the size and time of each file."""
         found = set()
         for root in filter(None, (self.outputs, os.environ.get("RAFTBOARD_WORK_TREE") if self.inherited else None)):
-            for path in (os.path.join(folder, name) for folder, _, names in os.walk(str(root)) for name in names):
-                with suppress(OSError):
-                    status = os.lstat(path)
-                    found.add((path, status.st_size, status.st_mtime_ns))
+            for folder, below, names in os.walk(str(root)):
+                below[:] = [name for name in below if not re.fullmatch(r"__pycache__|\.\w*cache", name)]
+                for path in (os.path.join(folder, name) for name in names):
+                    with suppress(OSError):
+                        status = os.lstat(path)
+                        found.add((path, status.st_size, status.st_mtime_ns))
         return found
 
     def patience(self) -> Patience:

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -21,6 +23,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
 	wirepb "raftboard/transport/pb"
@@ -84,7 +87,10 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		return cli.Refused(err)
 	}
 	if !ran {
-		a.console.Warn("the step %s has run before, so its stored output is used", name)
+		found, _, _ := loop.Board().Steps(ctx, &wirepb.StepsQuery{Key: held.Key, Names: []string{name}, WithoutValues: true}, client.ReadOptions{})
+		for _, row := range found.GetSteps() {
+			a.console.Warn("%s", attempttext.SkippedStep(row.Step, held.Generation))
+		}
 	}
 	text := string(value) + "\n"
 	_ = json.Unmarshal(value, &text) // a program may have stored any JSON, which is printed as it is
@@ -94,12 +100,14 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 
 var (
 	errUnfitOutput  = errors.New("write it to a file of the result instead, and then retry the item")
-	errChangedFiles = errors.New("has changed the job's files, so it is not stored, and a later attempt runs it again")
+	errChangedFiles = errors.New("is not stored, because the job's files changed while it ran")
 )
 
 // filesOfJob lists the files that become a part of the result. An attempt that skipped their step would lack them.
 func filesOfJob() []job.File {
-	return append(job.ListFiles(cli.Getenv("RAFTBOARD_OUT")), job.ListFiles(cli.Getenv("RAFTBOARD_WORK_TREE"))...)
+	inCache := regexp.MustCompile(`(^|/)(__pycache__|\.\w*cache)/`) // tools fill these again by themselves
+	files := append(job.ListFiles(cli.Getenv("RAFTBOARD_OUT")), job.ListFiles(cli.Getenv("RAFTBOARD_WORK_TREE"))...)
+	return slices.DeleteFunc(files, func(f job.File) bool { return inCache.MatchString(f.Name) })
 }
 
 // outputOfStep leaves stopping the command to the worker, which signals all processes of its job.
@@ -154,16 +162,34 @@ raftboard steps claims/half`,
 				all.Steps, q.After = append(all.Steps, page.Steps...), page.Next
 			}
 			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
-			for _, row := range all.Steps {
+			for _, row := range withGraphsAsOne(all.Steps) {
 				view.Table.Row(row.Step.Name, render.Bytes(row.Bytes), row.Step.Author, cli.Num(row.Step.Generation), render.Time(row.Step.WallMs))
+			}
+			for _, row := range all.Steps {
 				view.Names = append(view.Names, row.Step.Name)
 			}
 			if len(all.Steps) == 0 && !a.console.Out.Machine() {
-				a.console.Warn("%s has no stored steps; an item keeps them only until it is done", q.Key)
+				a.console.Warn("%s has no stored steps; an item loses them when it is done or its input changes", q.Key)
 				return nil
 			}
 			return a.console.Out.Print(view)
 		}})
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+// withGraphsAsOne sums up the records of the Python client's checkpointer, whose names are hashes.
+func withGraphsAsOne(rows []*wirepb.StepRow) (shown []*wirepb.StepRow) {
+	graphs := &wirepb.StepRow{}
+	for _, row := range rows {
+		if s := row.Step; !strings.HasPrefix(s.Name, "__langgraph__/") {
+			shown = append(shown, row)
+		} else if graphs.Bytes += row.Bytes; s.WallMs >= graphs.Step.GetWallMs() {
+			graphs.Step = &boardpb.JobStep{Name: "(checkpoints of LangGraph)", Author: s.Author, Generation: s.Generation, WallMs: s.WallMs}
+		}
+	}
+	if graphs.Step != nil {
+		shown = append(shown, graphs)
+	}
+	return shown
 }
