@@ -57,8 +57,12 @@ func TestFollowUpsAllowForOtherWriters(t *testing.T) {
 		inSmallSteps(r.fsm)
 		for step := range 600 {
 			before := r.board()
-			r.apply(randomItemCommand(r, dice, step))
+			c := randomItemCommand(r, dice, step)
+			got := r.apply(c)
 			checkStatuses(t, before, r.board())
+			if c.GetClaimNext() != nil && got.Outcome == boardpb.Outcome_OUTCOME_OK && step%2 == 0 {
+				r.storeSteps(got, 60)
+			}
 			if r.board().Unsettled() && step%4 == 0 {
 				r.twin = inSmallSteps(r.restored())
 				everyBoardReplays(t, r.fsm.View())
@@ -127,6 +131,9 @@ func checkStatuses(t *testing.T, before, b *state.Board) {
 			waits = waits || unmatched || b.OpenRule(p) != ""
 		})
 		word := l.Status().Word()
+		if n := countSteps(b, key); n%60 != 0 || n > 0 && (word == "done" || !l.Posted) {
+			t.Fatalf("%v is %s, and shows %d steps", l, word, n)
+		}
 		if word == "held" && waits && l.Generation != before.Lease(key).GetGeneration() || !b.Unsettled() && (word == "ready" && waits || word == "blocked" && !waits) {
 			t.Fatalf("%v is %s, and must wait: %t", l, word, waits)
 		}
