@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
+	"raftboard/internal/worker/joblog"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -72,7 +72,7 @@ func (s jobStep) run(ctx context.Context, fn func(context.Context) ([]byte, erro
 }
 
 func (s jobStep) noteSkipped(step *boardpb.JobStep) {
-	notice := attempttext.SkippedStep(step, s.ref.GetGeneration())
+	notice := joblog.SkippedStep(step, s.ref.GetGeneration())
 	if s.lease != nil {
 		_, _ = fmt.Fprintln(s.lease.Stderr(), notice)
 	}

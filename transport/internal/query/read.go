@@ -330,6 +330,7 @@ func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirep
 			Command: r.Command, CommandWording: r.Wording})
 	}
 	out.Rows = append(out.Rows, lastReport(b, b.Lease(q.Key))...)
+	out.Rows = append(out.Rows, whySteps(b, q.Key)...)
 	answer.Answer = &wirepb.ReadResponse_Why{Why: out}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -43,4 +44,14 @@ func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse
 	}
 	answer.Answer = &wirepb.ReadResponse_Steps{Steps: out}
 	return nil
+}
+
+// whySteps is the row of why for an item that has steps.
+func whySteps(b *state.Board, key string) (rows []*wirepb.WhyRow) {
+	b.Steps(key, "", func(*boardpb.JobStep) bool {
+		list := hint.New("{steps $key}", key)
+		rows = append(rows, &wirepb.WhyRow{What: "steps", About: "a later attempt can skip its stored steps", Command: hint.Shell(list), CommandWording: list})
+		return false
+	})
+	return rows
 }

@@ -199,10 +199,6 @@ raftboard why claims/later`,
 				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.console.WhyCommand(r))
 			}
 			a.addReported(view.Table, args[0], answer)
-			// A phase has no steps, and nor has an older cluster, so a refusal means none.
-			if found, _, _ := b.Steps(ctx, &wirepb.StepsQuery{Key: args[0], Limit: 1, WithoutValues: true}, a.remote.Reading()); len(found.GetSteps()) > 0 {
-				view.Table.Row("steps", "", "it has stored steps, which a later attempt skips", "", "", a.console.Hint("{steps $key}", args[0]))
-			}
 			defer a.console.SayRev(read.Rev)
 			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.console.WhyCommand), "rows")
 			return a.console.Out.Print(view)

@@ -23,9 +23,9 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/worker/joblog"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -89,7 +89,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	if !ran {
 		found, _, _ := loop.Board().Steps(ctx, &wirepb.StepsQuery{Key: held.Key, Names: []string{name}, WithoutValues: true}, client.ReadOptions{})
 		for _, row := range found.GetSteps() {
-			a.console.Warn("%s", attempttext.SkippedStep(row.Step, held.Generation))
+			a.console.Warn("%s", joblog.SkippedStep(row.Step, held.Generation))
 		}
 	}
 	text := string(value) + "\n"

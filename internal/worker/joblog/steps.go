@@ -1,4 +1,4 @@
-package attempttext
+package joblog
 
 import boardpb "raftboard/fsm/pb"
 
