@@ -273,7 +273,7 @@ def test_an_item_that_waits_can_forget_its_steps(board):
     with board.claim("claims/a") as lease:
         lease.step("plan", list)
     assert stored(board)
-    board.retry("claims/a", forget_steps=True)
+    board.retry("claims/a", status=None, forget_steps=True)
     assert not stored(board)
 
 

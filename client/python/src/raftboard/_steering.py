@@ -67,7 +67,7 @@ class SteeringCalls(Client):
         self,
         items: str | Sequence[str],
         *,
-        status: str | Sequence[str] | None = None,
+        status: str | Sequence[str] | None = "parked",
         note: str = "",
         dependents: bool = False,
         forget_steps: bool = False,
@@ -78,7 +78,7 @@ class SteeringCalls(Client):
 
         The next claimant finds the note and the earlier result in `lease.retried`. `dependents` also redoes the done
         and held items that used a result of these which is or was sent back. With `forget_steps`, the items
-        start afresh instead of resuming after their stored steps; without a `status`, so do those that wait
+        start afresh instead of resuming after their stored steps; with `status=None`, so do those that wait
         in the queue. See `cancel` for the rest.
         """
         if status is None and not forget_steps:
