@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -273,6 +272,8 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if err := platform.CheckNodeSupport(); err != nil {
 		return err
 	}
+	loaded, stopPacing := paceCollector(extraHeap(cfg.Memory))
+	defer stopPacing()
 	if err := fitToMemory(&cfg); err != nil {
 		return err
 	}
@@ -283,9 +284,9 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 		return err
 	}
 	sd := sdnotify.New()
-	usual, started := collectRarely(), sd.ExtendStart()
+	started := sd.ExtendStart()
 	s, err := transport.Start(ctx, cfg)
-	usual()
+	loaded()
 	started()
 	if err != nil {
 		return startError(err)
@@ -321,17 +322,6 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 			return nil
 		}
 	}
-}
-
-// collectRarely lets a start go on for longer between two collections of garbage: nearly all that it makes
-// is state, which each of them would walk through. The answer brings back what was. Who sets GOGC decides,
-// and the limit of GOMEMLIMIT holds all the time.
-func collectRarely() (usual func()) {
-	if os.Getenv("GOGC") != "" {
-		return func() {}
-	}
-	was := debug.SetGCPercent(400)
-	return func() { debug.SetGCPercent(was) }
 }
 
 // startError gives what a caller can mend the status of a usage error.

@@ -1,0 +1,84 @@
+package server
+
+import (
+	"context"
+	"math"
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"time"
+)
+
+// Most of a node's heap is state, which every collection of garbage walks through. So a busy node collects
+// less often than Go would. Go's memory limit holds all the time.
+const (
+	usualPercent = 100 // as in GOGC
+	rarePercent  = 400
+	sharedExtra  = 256 << 20 // the most that this may cost a node that was not told how much memory is its own
+
+	busyBytes  = 32 << 20 // a node is busy if it allocates so much within busyWindow
+	busyWindow = 30 * time.Second
+	paceEvery  = 250 * time.Millisecond
+)
+
+// extraHeap is how much more heap than usual a busy node may take. Call it before fitToMemory sets a limit.
+func extraHeap(memoryFlag uint64) uint64 {
+	if limit := os.Getenv("GOMEMLIMIT"); limit == "off" || limit == "" && memoryFlag == 0 {
+		return sharedExtra
+	}
+	return math.MaxUint64
+}
+
+// pace chooses the collector's percentage.
+type pace struct {
+	extra     uint64
+	busy      bool
+	since     time.Time // the start of the window
+	allocated uint64    // by then
+}
+
+// percent takes the bytes that the process has allocated so far, and those to which Go applies the percentage.
+func (p *pace) percent(now time.Time, allocated, live uint64) int {
+	if enough := allocated-p.allocated >= busyBytes; enough || now.Sub(p.since) >= busyWindow {
+		p.busy, p.since, p.allocated = enough, now, allocated
+	}
+	if !p.busy {
+		return usualPercent
+	}
+	return usualPercent + int(min(rarePercent-usualPercent, p.extra/(live/100+1)))
+}
+
+// paceCollector sets the collector's percentage until stop is called, unless the user has set GOGC. Until started is
+// called, extra does not apply: nearly all that a start allocates is state, so a collection would free little.
+func paceCollector(extra uint64) (started, stop func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}, func() {}
+	}
+	was := debug.SetGCPercent(rarePercent)
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	started = func() { running.Go(func() { (&pace{extra: extra}).follow(ctx) }) }
+	return started, func() {
+		cancel()
+		running.Wait()
+		debug.SetGCPercent(was)
+	}
+}
+
+func (p *pace) follow(ctx context.Context) {
+	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}}
+	tick := time.Tick(paceEvery)
+	for set := rarePercent; ; {
+		metrics.Read(s)
+		if want := p.percent(time.Now(), s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64()); want != set {
+			set = want
+			debug.SetGCPercent(set) // it stops the world
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package server
+
+import (
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestOnlyANodeWithItsOwnLimitTakesMuchMoreHeap(t *testing.T) {
+	for _, c := range []struct {
+		limit      string
+		flag, live uint64
+		want       int
+	}{
+		{"", 0, 0, 400},
+		{"", 0, 80 << 20, 400},
+		{"", 0, 1000 << 20, 125},
+		{"", 0, 100 << 30, 100},
+		{"off", 0, 1000 << 20, 125},
+		{"off", 8 << 30, 1000 << 20, 125},
+		{"", 8 << 30, 1000 << 20, 400},
+		{"8GiB", 0, 1000 << 20, 400},
+	} {
+		t.Setenv("GOMEMLIMIT", c.limit)
+		p := pace{extra: extraHeap(c.flag)}
+		if got := p.percent(time.Now(), busyBytes, c.live); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func TestTheCollectorFollowsTheLoadUnlessGOGCIsSet(t *testing.T) {
+	const before = 77
+	defer debug.SetGCPercent(debug.SetGCPercent(before))
+	for _, gogc := range []string{"", "77"} {
+		t.Setenv("GOGC", gogc)
+		synctest.Test(t, func(t *testing.T) {
+			expect := func(when string, want uint64) {
+				t.Helper()
+				if gogc != "" {
+					want = before
+				}
+				synctest.Wait()
+				s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+				if metrics.Read(s); s[0].Value.Uint64() != want {
+					t.Errorf("GOGC=%q, %s: %d percent, want %d", gogc, when, s[0].Value.Uint64(), want)
+				}
+			}
+			started, stop := paceCollector(1 << 40)
+			expect("starting", 400)
+			started()
+			time.Sleep(busyWindow)
+			expect("idle", 100)
+			runtime.KeepAlive(make([]byte, busyBytes))
+			time.Sleep(paceEvery)
+			expect("busy", 400)
+			time.Sleep(busyWindow / 2)
+			expect("in a pause", 400)
+			time.Sleep(busyWindow / 2)
+			expect("idle again", 100)
+			stop()
+			expect("stopped", before)
+		})
+	}
+}
