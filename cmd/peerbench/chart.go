@@ -57,7 +57,7 @@ func loadRows(paths []string) (rows []row, err error) {
 
 // repeats tells whether two rows measured the same thing. One without figures does not know its writes.
 func (r row) repeats(old row) bool {
-	return old.Workload == r.Workload && old.Callers == r.Callers && (old.Writes == r.Writes || min(old.Rounds, r.Rounds) == 0)
+	return old.Workload == r.Workload && old.Callers == r.Callers && old.RTT == r.RTT && (old.Writes == r.Writes || min(old.Rounds, r.Rounds) == 0)
 }
 
 func (r row) position() int {
@@ -97,6 +97,9 @@ func (r row) label() string {
 	case setLong:
 		work = fmt.Sprintf("set for %.0f s", r.Seconds)
 	}
+	if r.RTT > 0 {
+		work += " at " + millis(r.RTT)
+	}
 	if r.Callers == 1 {
 		return work + ", 1 caller"
 	}
@@ -134,6 +137,8 @@ func drawChart(rows []row) ([]byte, error) {
 	headings := map[string]string{etcdPeer: "etcd", natsSync: "NATS JetStream, syncing every write",
 		natsDefault: "NATS JetStream with its defaults, which acknowledge before the sync",
 		riverPeer:   "River on Postgres, with one of two standbys synced",
+		sqlitePeer:  "SQLite FTS5",
+		earlier:     "an earlier build of raftboard",
 		xargsPeer:   "xargs, which stores nothing"}
 	for _, peer := range peers() {
 		if len(byPeer[peer]) > 0 {
@@ -188,7 +193,7 @@ func (c *chart) bar(r row) {
 	}
 	c.text(plotRight+70, "end", "strong", fmt.Sprintf(format, median))
 	if r.timed() {
-		c.figures(fmt.Sprintf("%.0f ms", r.RaftboardGap), fmt.Sprintf("%.0f ms", r.PeerGap))
+		c.figures(millis(r.RaftboardGap), millis(r.PeerGap))
 	} else {
 		c.figures(fmt.Sprintf("%.0f/s", r.RaftboardOps), fmt.Sprintf("%.0f/s", r.PeerOps))
 	}

@@ -56,9 +56,13 @@ const (
 	natsDefault = "nats"      // acknowledges before it syncs
 	riverPeer   = "river"     // on Postgres with two standbys
 	xargsPeer   = "xargs"
+	sqlitePeer  = "sqlite"
+	earlier     = "earlier" // another build of raftboard
 )
 
-func peers() []string { return []string{etcdPeer, natsSync, natsDefault, riverPeer, xargsPeer} }
+func peers() []string {
+	return []string{etcdPeer, natsSync, natsDefault, riverPeer, xargsPeer, sqlitePeer, earlier}
+}
 
 // The workloads. Each system does its own equivalent of them, as doc.go describes.
 const (
@@ -80,6 +84,10 @@ const (
 	setLong          = "set-long"
 	wholeWorkers     = "work"
 	workCommand      = "work-command"
+	workRules        = "work-rules"
+	search           = "search"
+	searchCommon     = "search-common"
+	searchFirst      = "search-first"
 )
 
 // Works that are not workloads.
@@ -103,6 +111,9 @@ func contests() []contest {
 		}
 		return all
 	}
+	searches := func(peer string) []contest { // one turn measures all three
+		return []contest{{search, peer, search, search}, {searchCommon, peer, search, search}, {searchFirst, peer, search, search}}
+	}
 	withNATS := []string{set, queue, completeAndClaim, failover, failoverStopped, setLong}
 	return slices.Concat(
 		[]contest{{set, etcdPeer, set, set}, {setVsPut, etcdPeer, set, put}, {appends, etcdPeer, appends, put}},
@@ -114,16 +125,22 @@ func contests() []contest {
 		alike(natsDefault, withNATS...),
 		alike(riverPeer, wholeWorkers),
 		alike(xargsPeer, workCommand),
+		searches(sqlitePeer),
+		searches(earlier),
+		alike(earlier, set, get, completeAndClaim, workRules, failover, restart),
 	)
 }
 
 // name is unique, so that a script that selects the rows named "set" gets only those of etcd.
 func (c contest) name() string {
-	if c.peer == natsSync || c.peer == natsDefault {
+	if c.peer == natsSync || c.peer == natsDefault || c.peer == earlier {
 		return c.workload + "-vs-" + c.peer
 	}
 	return c.workload
 }
+
+// chosenBy tells whether an element of --workloads, such as set or set:etcd, means this contest.
+func (c contest) chosenBy(w string) bool { return w == c.workload || w == c.workload+":"+c.peer }
 
 // baseline says what a workload is compared with, if that is not a peer.
 func baseline(workload string) string {

@@ -1,9 +1,10 @@
-// Command peerbench runs the same work on raftboard, etcd, NATS JetStream and River, and prints how they compare.
+// Command peerbench runs the same work on raftboard, etcd, NATS JetStream, River and SQLite, and prints how they compare.
 //
 //	go run -C cmd/peerbench . --rounds 5
 //	go run -C cmd/peerbench . --peers nats-sync,nats --workloads set,queue --callers 256 -o json >/tmp/nats.json
 //	go run -C cmd/peerbench . --workloads work,work-command
 //	go run -C cmd/peerbench . --rtt 80ms
+//	go run -C cmd/peerbench . --earlier "$(RELEASE=0.4.0 tools/compat.sh binary)" --workloads search,set:earlier
 //	go run -C cmd/peerbench . --from /tmp/nats.json --chart /tmp/nats.svg
 //
 // One figure says little: the same machine differs by a fifth from one minute to the next. So the
@@ -25,9 +26,16 @@
 // 1 GB of shared buffers. River's client has the settings of River's own benchmark, and a pool of
 // --connections. If peerbench runs as root, Postgres runs as the user nobody.
 //
+// The peer earlier is the raftboard binary that --earlier names. This source's client drives both builds, so
+// the ratio compares only the nodes. `tools/compat.sh speed` gives each build its own client.
+//
+// SQLite is the installed program sqlite3, asked through a pipe, without replicas. Its FTS5 table has the porter
+// stemmer and is merged into one segment after loading. It runs in WAL mode, with the file mapped into memory.
+//
 // With --rtt, which needs root, the nodes of raftboard, etcd and NATS run in three network namespaces, and every
 // packet between those is delayed. The callers connect to each system's leader without delay, and the report also gives
 // the median latency in round trips. NATS has no row for get, because it answers a read without asking a majority.
+// --also-rtt adds such rows to a run on loopback.
 //
 // # What the peers do
 //
@@ -46,11 +54,18 @@
 //     keep each item with its result. The time runs from the first post to the last acknowledged completion,
 //     and then every result is checked. River frees a slot before its job's completion is stored, and stores
 //     thousands at once. raftboard never holds more items than it has slots.
+//   - work-rules: work with keep_done for a tenth of the items, a running limit of three quarters of the slots,
+//     and a count from each job. A round fails if one of them has no effect.
+//   - search, search-common, search-first: the mean time for the ten best hits by BM25 with their snippets, beside
+//     100 writes a second. The --entries are overlapping passages of 300 bytes from the comments in Go's source.
+//     search asks eight natural questions, and search-common five common words. Any word may match, and both sides
+//     leave out words such as "the". search-first is the first question after loading. SQLite builds its index
+//     while it loads, which is not timed.
 //   - work-command: the time that `raftboard work -j 4 --until-empty -- cat` takes for items that were posted
 //     before, against that of `xargs -P 4 -n 1 cat` for as many files. xargs stores nothing.
 //
 // The files: contest.go says which work is compared with which, and rounds.go takes turns. raftboard.go,
 // etcd*.go, nats*.go, and river.go with postgres.go are the systems. failover.go and restart.go break
 // leaders. httpwork.go and streams.go measure the HTTP port, and xargs.go commands. report.go prints, and
-// chart.go draws. sites.go puts distance between the nodes.
+// chart.go draws. search.go and sqlite.go search. sites.go puts distance between the nodes.
 package main

@@ -43,6 +43,8 @@ type settings struct {
 	from      []string // saved reports, which take the place of a run
 
 	raftboard, etcd, nats string // binaries that are there; "": they are built
+	earlier               string // the binary of that peer; "": it is left out
+	alsoRTT               time.Duration
 	etcdAtLeader          bool
 	postgres              string // the directory of its programs; "": it is searched for
 	riverCooldown         time.Duration
@@ -56,24 +58,30 @@ func parse() (s settings, err error) {
 	flag.DurationVar(&s.duration, "duration", 2*time.Second, "how long one side is measured")
 	flag.DurationVar(&s.warmup, "warmup", time.Second, "before that")
 	flag.StringVar(&callers, "callers", "1,64,256", "callers at the same time; every number is measured")
-	flag.StringVar(&list, "workloads", strings.Join(workloads(), ","), "what is measured")
+	flag.StringVar(&list, "workloads", strings.Join(workloads(), ","), "what is measured; set:etcd compares a workload with that peer only")
 	flag.StringVar(&against, "peers", strings.Join(peers(), ","), "what raftboard is compared with; nats-sync syncs every write, and nats does not")
-	flag.IntVar(&s.longRounds, "long-rounds", 1, "--rounds of the workload set-long, which runs with the largest number of callers")
+	flag.IntVar(&s.longRounds, "long-rounds", 1, "--rounds of the workload restart, and of set-long, which runs with the largest number of callers")
 	flag.DurationVar(&s.longDuration, "long-duration", time.Minute, "--duration of the workload set-long")
 	flag.IntVar(&s.watchers, "watchers", 1000, "of the workloads watch and streams")
 	flag.IntVar(&s.writes, "writes", 50_000, "of the workload restart, before a node is killed and started again")
-	flag.IntVar(&s.items, "items", 100_000, "of the workload work, which runs with the largest number of callers")
+	flag.IntVar(&s.items, "items", 100_000, "of the workloads work and work-rules, which run with the largest number of callers")
+	flag.IntVar(&s.entries, "entries", 100_000, "of the workloads of search")
 	flag.IntVar(&s.commands, "commands", 2000, "how often the workload work-command runs cat")
 	flag.IntVar(&s.connections, "connections", 8, "that callers share, on every side")
 	flag.StringVar(&s.dir, "dir", "", "where all data is kept meanwhile (default: for temporary files, if that is a disk)")
 	flag.Float64Var(&s.foreign, "foreign", 0.08, "a round is dropped if others took more than this share of the processors")
 	flag.StringVar(&s.raftboard, "raftboard", "", "a raftboard binary (default: built from this source)")
+	flag.Func("earlier", "a raftboard binary of 0.4.0 or later, for the peer earlier (default: that peer is left out)", func(path string) (err error) {
+		s.earlier, err = filepath.Abs(path) // the nodes run in other directories
+		return err
+	})
 	flag.StringVar(&s.etcd, "etcd", "", "an etcd binary (default: built from the module that go.mod names)")
 	flag.StringVar(&s.nats, "nats", "", "a nats-server binary (default: built from the module that go.mod names)")
 	flag.StringVar(&s.postgres, "postgres", "", "the directory with initdb and postgres, for River (default: the PATH, then "+debianPostgres+")")
 	flag.DurationVar(&s.riverCooldown, "river-cooldown", riverCooldown, "River's FetchCooldown")
 	flag.BoolVar(&s.etcdAtLeader, "etcd-at-leader", false, "connect etcd's callers to its leader only (default: to all nodes, as its client does)")
 	flag.DurationVar(&s.rtt, "rtt", 0, "the round trip between any two nodes, such as 80ms; it needs root, and measures set and get with 1, 16 and 256 callers by default")
+	flag.DurationVar(&s.alsoRTT, "also-rtt", 0, "at the end, measure set and get again with this --rtt")
 	flag.StringVar(&s.chart, "chart", "", "also draw the ratios into this SVG file")
 	flag.Func("from", "measure nothing, and report these saved outputs of -o json, with commas between; later rows replace earlier ones", func(paths string) error {
 		s.from = append(s.from, strings.Split(paths, ",")...)
@@ -106,7 +114,7 @@ func parse() (s settings, err error) {
 		s.callers = append(s.callers, n)
 	}
 	for _, w := range s.workloads {
-		if !slices.Contains(workloads(), w) {
+		if w, _, _ := strings.Cut(w, ":"); !slices.Contains(workloads(), w) {
 			return s, fmt.Errorf("--workloads: %q is none of %s", w, strings.Join(workloads(), ", "))
 		}
 	}
@@ -116,26 +124,34 @@ func parse() (s settings, err error) {
 			return s, fmt.Errorf("--peers: %q is none of %s", p, strings.Join(peers(), ", "))
 		}
 	}
+	if s.earlier == "" {
+		if slices.Contains(s.peers, earlier) && against != flag.Lookup("peers").DefValue {
+			return s, errors.New("--peers: give the binary of the peer earlier with --earlier")
+		}
+		s.peers = slices.DeleteFunc(s.peers, func(p string) bool { return p == earlier })
+	}
 	if chosen {
 		for _, w := range s.workloads {
-			if !slices.ContainsFunc(s.plan(), func(r *result) bool { return r.workload == w }) {
-				return s, fmt.Errorf("--workloads: %s is not compared with any of --peers %s", w, against)
+			if !slices.ContainsFunc(s.plan(), func(r *result) bool { return r.chosenBy(w) }) {
+				return s, fmt.Errorf("--workloads: %s is not compared with any of --peers %s (the peer earlier needs --earlier)", w, strings.Join(s.peers, ","))
 			}
 		}
 	}
 	switch {
+	case s.alsoRTT != 0 && (s.alsoRTT < 0 || s.alsoRTT > time.Second || s.rtt != 0 || len(s.farWorkloads()) == 0):
+		return s, errors.New("--also-rtt takes a time up to 1s, needs set or get in --workloads, and cannot go with --rtt")
 	case s.rtt < 0 || s.rtt > time.Second:
 		return s, fmt.Errorf("--rtt %v: give a time from 0 to 1s", s.rtt)
-	case s.rtt > 0 && slices.ContainsFunc(s.plan(), func(r *result) bool { return r.peer == riverPeer || r.peer == xargsPeer }):
-		return s, errors.New("--rtt delays only raftboard, etcd and NATS: leave work and work-command out of --workloads")
+	case s.rtt > 0 && slices.ContainsFunc(s.plan(), func(r *result) bool { return r.peer == riverPeer || r.peer == xargsPeer || r.peer == sqlitePeer }):
+		return s, errors.New("--rtt delays only raftboard, etcd and NATS: leave work, work-command and the searches out of --workloads")
 	case s.rtt > 0 && len(s.plan()) == 0:
 		return s, errors.New("--rtt delays only raftboard, etcd and NATS: name etcd, nats-sync or nats in --peers")
-	case s.rtt > 0 && os.Geteuid() != 0:
+	case s.rtt+s.alsoRTT > 0 && os.Geteuid() != 0:
 		return s, errors.New("--rtt creates network namespaces: run peerbench as root")
 	case s.longRounds < 1 || s.longDuration <= 0:
 		return s, errors.New("--long-rounds and --long-duration must be above zero")
-	case s.items < 1 || s.commands < 1:
-		return s, errors.New("--items and --commands must be above zero")
+	case s.items < 1 || s.entries < 1 || s.commands < 1:
+		return s, errors.New("--items, --entries and --commands must be above zero")
 	case s.riverCooldown < river.FetchCooldownMin:
 		return s, fmt.Errorf("--river-cooldown %v: River takes %v or more", s.riverCooldown, river.FetchCooldownMin)
 	case flag.NArg() > 0:
@@ -188,13 +204,18 @@ func run(ctx context.Context) (err error) {
 			fmt.Fprintf(os.Stderr, "\r\x1b[K"+format, args...)
 		}
 	}}
-	err = r.measure(ctx, home, s)
+	err = r.measure(ctx, home, &s)
 	r.progress("")
 	var rows []row
 	for _, one := range r.results {
 		if len(one.pairs)+one.dropped+len(one.failures) > 0 { // a run that ends early does not reach all
 			rows = append(rows, one.row())
 		}
+	}
+	if err == nil && s.alsoRTT > 0 {
+		var far []row
+		far, err = s.measureFar(ctx, home)
+		rows = append(rows, far...)
 	}
 	if len(rows) == 0 {
 		return err
@@ -220,20 +241,20 @@ func (s *settings) locatePostgres(pattern string, warnings io.Writer) (err error
 }
 
 // measure starts the systems that are needed, lets them take turns, and ends them.
-func (r *runner) measure(ctx context.Context, home string, s settings) (err error) {
+func (r *runner) measure(ctx context.Context, home string, s *settings) (err error) {
 	needed := []string{raftboard}
 	for _, one := range r.results {
 		if !slices.Contains(needed, one.peer) {
 			needed = append(needed, one.peer)
 		}
 	}
-	if err := r.build(ctx, home, needed, &s); err != nil {
+	if err := r.build(ctx, home, needed, s); err != nil {
 		return err
 	}
 	where := onLoopback
 	if s.rtt > 0 {
 		if os.Getenv(isolatedVariable) == "" {
-			return s.runIsolated(ctx, home)
+			return s.runIsolated(ctx, home, os.Stdout)
 		}
 		s.nodeFlags = append(s.nodeFlags, "--unsafe-no-auth-on-network") // nobody else can reach these namespaces
 		if where, err = farSites(s.rtt); err != nil {
@@ -263,6 +284,10 @@ func (s settings) start(ctx context.Context, name, home string, where site) (sys
 	switch name {
 	case raftboard:
 		return startBoard(ctx, s.raftboard, home, where, s.connections, s.rtt > 0, s.nodeFlags)
+	case earlier:
+		return startBoard(ctx, s.earlier, home, where, s.connections, s.rtt > 0, s.nodeFlags)
+	case sqlitePeer:
+		return sqlite{home}, nil
 	case etcdPeer:
 		return startEtcd(ctx, s.etcd, home, where, s.connections, s.etcdAtLeader || s.rtt > 0)
 	case riverPeer:
@@ -313,7 +338,7 @@ func (r *runner) build(ctx context.Context, home string, needed []string, s *set
 			binary, pkg = &s.raftboard, "./cmd/raftboard"
 		case etcdPeer:
 			binary, pkg = &s.etcd, "go.etcd.io/etcd/server/v3"
-		case riverPeer, xargsPeer: // their programs are installed
+		case riverPeer, xargsPeer, sqlitePeer, earlier: // their programs are installed
 			continue
 		}
 		if *binary != "" {

@@ -47,7 +47,7 @@ func TestWithoutPostgresTheOtherPeersRun(t *testing.T) {
 		err := s.locatePostgres(nowhere, &said)
 		return s, said.String(), err
 	}
-	s, said, err := choose("", get, wholeWorkers)
+	s, said, err := choose("", "get:etcd", wholeWorkers)
 	if plan := s.plan(); err != nil || len(plan) != 1 || plan[0].workload != get || !strings.Contains(said, "apt install postgresql") {
 		t.Errorf("with other work: %v, %q, %v", plan, said, err)
 	}

@@ -22,7 +22,7 @@ type row struct {
 	PeerOps      float64  `json:"peer_ops,omitempty"`
 	RaftboardP50 float64  `json:"raftboard_p50_ms,omitempty"`
 	PeerP50      float64  `json:"peer_p50_ms,omitempty"`
-	RaftboardGap float64  `json:"raftboard_gap_ms,omitempty"` // of failover, restart and work-command, of which the ratio is
+	RaftboardGap float64  `json:"raftboard_gap_ms,omitempty"` // of failover, restart, search and work-command, of which the ratio is
 	PeerGap      float64  `json:"peer_gap_ms,omitempty"`
 	OverWrite    float64  `json:"p99_over_write,omitempty"` // of watch: our deliveries' p99 to our writes'
 	Baseline     string   `json:"baseline,omitempty"`       // what stands in a peer's place
@@ -34,7 +34,7 @@ type row struct {
 	Peer         string   `json:"peer"`
 	Seconds      float64  `json:"seconds,omitempty"` // of the measured window
 	Writes       int      `json:"writes,omitempty"`  // before a restart
-	Items        int      `json:"items,omitempty"`   // of work and work-command
+	Items        int      `json:"items,omitempty"`   // of whole workers and work-command, or the entries of search
 
 	RTT            float64 `json:"rtt_ms,omitempty"` // between the nodes
 	RaftboardTrips float64 `json:"raftboard_p50_round_trips,omitempty"`
@@ -79,13 +79,18 @@ func (r *result) row() row {
 		out.Writes = r.pairs[0][0].filled
 		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].gap.Seconds() * 1000 } }
 		out.RaftboardGap, out.PeerGap = of(speed(0)), of(speed(1))
+	case search, searchCommon, searchFirst:
+		speed = func(side int) func(pair) float64 {
+			return func(p pair) float64 { return p[side].searches[r.workload].Seconds() * 1000 }
+		}
+		out.RaftboardGap, out.PeerGap = of(speed(0)), of(speed(1))
 	case streams:
 		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].mib } }
 		out.PeakMiB, out.FirstMiB = of(speed(0)), of(speed(1))
 	default:
 		out.Seconds = of(func(p pair) float64 { return p[0].sample.Seconds })
 		out.RaftboardOps, out.PeerOps = of(speed(0)), of(speed(1))
-		if r.workload == wholeWorkers {
+		if out.Items > 0 {
 			break // an item's latency is its place in the backlog
 		}
 		out.RaftboardP50, out.PeerP50 = of(delay(0, 50)), of(delay(1, 50))
@@ -117,6 +122,13 @@ func roundRatio(x float64) float64 {
 	return hundredths(x)
 }
 
+func millis(ms float64) string {
+	if ms < 10 {
+		return fmt.Sprintf("%.2f ms", ms)
+	}
+	return fmt.Sprintf("%.0f ms", ms)
+}
+
 func printJSON(w io.Writer, rows []row) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
@@ -138,12 +150,15 @@ func printTable(w io.Writer, rows []row) error {
 		ratio, spread, half, ours, theirs := "–", "–", "–", "–", "–"
 		if r.Rounds > 0 {
 			ratio, spread = fmt.Sprintf("%.2f ×", r.RatioMedian), fmt.Sprintf("%.2f–%.2f", r.RatioMin, r.RatioMax)
+			if r.RatioMedian < 0.1 {
+				ratio, spread = fmt.Sprintf("%.3f ×", r.RatioMedian), fmt.Sprintf("%.3f–%.3f", r.RatioMin, r.RatioMax)
+			}
 			switch {
 			case r.timed():
-				ours, theirs = fmt.Sprintf("%.0f ms", r.RaftboardGap), fmt.Sprintf("%.0f ms", r.PeerGap)
+				ours, theirs = millis(r.RaftboardGap), millis(r.PeerGap)
 			case r.Workload == streams:
 				ours, theirs = fmt.Sprintf("at most %.0f MiB", r.PeakMiB), fmt.Sprintf("%.0f MiB", r.FirstMiB)
-			case r.Workload == wholeWorkers:
+			case r.Items > 0:
 				ours, theirs = fmt.Sprintf("%.0f/s", r.RaftboardOps), fmt.Sprintf("%.0f/s", r.PeerOps)
 			default:
 				half = fmt.Sprintf("%.2f ×", r.P50Ratio)

@@ -84,8 +84,8 @@ func TestEarlierRowsKeepTheirNamesAndComeFirst(t *testing.T) {
 
 func TestPeersOfOneWorkShareRaftboardsTurn(t *testing.T) {
 	all := heats(options{workloads: []string{set, setVsPut, setLong}, peers: peers(), callers: []int{1, 64}}.plan())
-	if len(all) != 3 || len(all[0]) != 4 || len(all[1]) != 4 || len(all[2]) != 3 {
-		t.Errorf("%v, want four rows for each number of callers, and three long ones", all)
+	if len(all) != 3 || len(all[0]) != 5 || len(all[1]) != 5 || len(all[2]) != 3 {
+		t.Errorf("%v, want five rows for each number of callers, and three long ones", all)
 	}
 }
 

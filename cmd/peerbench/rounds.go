@@ -22,11 +22,12 @@ type options struct {
 	watchers     int
 	writes       int // before a restart
 	items        int // of work
+	entries      int // of search
 	commands     int // of work-command
 	connections  int
 	warmup       time.Duration
 	duration     time.Duration
-	longRounds   int // of set-long
+	longRounds   int // of set-long and restart
 	longDuration time.Duration
 	rtt          time.Duration // between any two nodes; 0 is loopback
 	foreign      float64       // how much of the processors others may take while one side is measured
@@ -37,6 +38,7 @@ type runner struct {
 	o        options
 	systems  map[string]system // by name
 	progress func(format string, args ...any)
+	text     corpus    // of search, once it is read
 	results  []*result // in the order of the report
 }
 
@@ -58,15 +60,17 @@ type outcome struct {
 	sample *bench.Sample
 	writes *bench.Sample // of a fan-out: the writes behind its events
 	gap    time.Duration // of a failover, a restart, or a run of commands
-	items  int           // of work and work-command
+	items  int           // of whole workers and work-command, or the entries of search
 	filled int           // writes before a restart
 	mib    float64       // of event streams
+
+	searches map[string]time.Duration // by workload
 }
 
 // plan lists the lines of the report that the options choose.
 func (o options) plan() (results []*result) {
 	for _, c := range contests() {
-		if slices.Contains(o.workloads, c.workload) && (c.peer == raftboard || slices.Contains(o.peers, c.peer)) {
+		if slices.ContainsFunc(o.workloads, c.chosenBy) && (c.peer == raftboard || slices.Contains(o.peers, c.peer)) {
 			for _, callers := range o.callersOf(c.workload) {
 				results = append(results, &result{contest: c, callers: callers, rtt: o.rtt})
 			}
@@ -83,9 +87,9 @@ func (o options) callersOf(workload string) []int {
 		return []int{gapCallers}
 	case restart:
 		return []int{fillCallers}
-	case httpVsGRPC, mcpVsGRPC:
+	case httpVsGRPC, mcpVsGRPC, search, searchCommon, searchFirst:
 		return []int{1}
-	case setLong, wholeWorkers:
+	case setLong, wholeWorkers, workRules:
 		return []int{slices.Max(o.callers)}
 	case workCommand:
 		return []int{commandJobs}
@@ -113,23 +117,23 @@ func (r *runner) run(ctx context.Context) error {
 	all := heats(r.results)
 	for round := range r.o.rounds {
 		for _, h := range all {
-			if !slices.Contains([]string{streams, setLong, wholeWorkers}, h[0].workload) {
+			if !slices.Contains([]string{streams, restart, setLong, wholeWorkers, workRules}, h[0].workload) {
 				r.turns(ctx, round, h)
 			}
 		}
 	}
-	for _, h := range all {
+	for _, h := range slices.Backward(all) { // restart leaves the most
 		switch h[0].workload {
 		case streams: // once, since other processes do not disturb memory
 			r.progress("%d event streams for a minute", r.o.watchers)
 			if m, err := r.streams(ctx); ctx.Err() == nil {
 				h[0].record(pair{{mib: m.peak}, {mib: m.first}}, err, nil)
 			}
-		case setLong:
+		case setLong, restart:
 			for round := range r.o.longRounds {
 				r.turns(ctx, round, h)
 			}
-		case wholeWorkers:
+		case wholeWorkers, workRules:
 			for round := range r.o.rounds {
 				r.turns(ctx, round, h)
 			}
@@ -150,11 +154,14 @@ func (r *runner) turns(ctx context.Context, round int, h heat) {
 		err error
 	}
 	ours := &turn{system: raftboard, work: h[0].ours}
-	var theirs []*turn
-	for _, one := range h {
-		theirs = append(theirs, &turn{system: one.peer, work: one.theirs})
+	var theirs, order []*turn
+	for i, one := range h {
+		if i == 0 || one.peer != h[i-1].peer || one.theirs != h[i-1].theirs {
+			order = append(order, &turn{system: one.peer, work: one.theirs})
+		}
+		theirs = append(theirs, order[len(order)-1])
 	}
-	order := slices.Insert(slices.Clone(theirs), len(theirs)/2, ours)
+	order = slices.Insert(order, len(order)/2, ours)
 	if round%2 == 1 {
 		slices.Reverse(order)
 	}
@@ -239,6 +246,14 @@ func (r *runner) take(ctx context.Context, s system, name string, callers int) (
 	case wholeWorkers:
 		out.items = r.o.items
 		out.sample, err = l.Drain(ctx, p.(workerQueue).Backlog(out.items))
+		return out, err
+	case workRules:
+		out.items = r.o.items
+		out.sample, err = l.Drain(ctx, p.(boardPlace).BacklogWithRules(out.items))
+		return out, err
+	case search:
+		out.items = r.o.entries
+		out.searches, err = r.search(ctx, p.(searcher))
 		return out, err
 	case workCommand:
 		out.items = r.o.commands

@@ -1,11 +1,16 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -21,14 +26,29 @@ func onLoopback(int) (string, []string) { return "127.0.0.1", nil }
 const isolatedVariable = "PEERBENCH_ISOLATED"
 
 // runIsolated repeats this command in a new network namespace, so that the machine's own routes stay as they are.
-func (s settings) runIsolated(ctx context.Context, home string) error {
+func (s settings) runIsolated(ctx context.Context, home string, stdout io.Writer, flags ...string) error {
 	// The namespace has no way to download modules, so it gets the finished binaries.
 	args := append(os.Args[1:], "--dir", home, "--raftboard", s.raftboard, "--etcd", s.etcd, "--nats", s.nats)
-	cmd := exec.CommandContext(ctx, "/proc/self/exe", args...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), isolatedVariable+"=1"), os.Stdout, os.Stderr
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", append(args, flags...)...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), isolatedVariable+"=1"), stdout, os.Stderr
 	cmd.SysProcAttr = inNewNamespace()
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	return cmd.Run()
+}
+
+// measureFar repeats the chosen rows of set and get with --also-rtt between the nodes.
+func (s settings) measureFar(ctx context.Context, home string) (rows []row, err error) {
+	var report bytes.Buffer
+	err = s.runIsolated(ctx, home, &report, "--rtt", s.alsoRTT.String(), "--also-rtt=0", "--chart=", "-o=json", "--workloads", strings.Join(s.farWorkloads(), ","))
+	err = errors.Join(err, json.Unmarshal(report.Bytes(), &rows))
+	return rows, err
+}
+
+func (s settings) farWorkloads() []string {
+	return slices.DeleteFunc(slices.Clone(s.workloads), func(w string) bool {
+		w, _, _ = strings.Cut(w, ":")
+		return w != set && w != get
+	})
 }
 
 func inNewNamespace() *syscall.SysProcAttr {

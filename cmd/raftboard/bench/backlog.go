@@ -76,11 +76,20 @@ func (l Load) Drain(ctx context.Context, b Backlog) (*Sample, error) {
 
 // Backlog is the workload work: PostAll posts the items, and one call of Work with a slot for each caller
 // completes each with its input as the result.
-func (b *Board) Backlog(items int) Backlog {
+func (b *Board) Backlog(items int) Backlog { return b.backlog(items, echo) }
+
+func echo(ctx context.Context, lease *client.Lease) (client.Done, error) {
+	input, err := lease.Input(ctx)
+	return client.Done{Result: input}, err
+}
+
+func backlogKey(n int) string { return fmt.Sprint("claims/", n) }
+
+func (b *Board) backlog(items int, job func(context.Context, *client.Lease) (client.Done, error)) Backlog {
 	board := b.clients[0].Board(b.name)
 	list := make([]*boardpb.Item, items)
 	for i := range list {
-		list[i] = &boardpb.Item{Key: fmt.Sprint("claims/", i), Value: b.value}
+		list[i] = &boardpb.Item{Key: backlogKey(i), Value: b.value}
 	}
 	return Backlog{Items: items,
 		Post: func(ctx context.Context) error {
@@ -104,11 +113,7 @@ func (b *Board) Backlog(items int) Backlog {
 					} else {
 						fail(errors.Join(fmt.Errorf("an attempt ended as %v", a.Outcome), a.Err))
 					}
-				}},
-				func(ctx context.Context, lease *client.Lease) (client.Done, error) {
-					input, err := lease.Input(ctx)
-					return client.Done{Result: input}, err
-				})
+				}}, job)
 			return errors.Join(err, failure)
 		},
 		Stored: func(ctx context.Context) (n int, err error) {

@@ -64,9 +64,7 @@ func OpenBoard(ctx context.Context, t Target) (b *Board, err error) {
 		}
 		b.clients = append(b.clients, c)
 	}
-	settings := state.DefaultSettings()
-	settings.MaxBoardBytes = state.MaxBoardBytes
-	if _, err := b.clients[0].CreateBoard(ctx, b.name, settings); err != nil {
+	if _, err := b.clients[0].CreateBoard(ctx, b.name, roomySettings()); err != nil {
 		return b, err
 	}
 	for i, c := range b.clients {
@@ -82,6 +80,12 @@ func OpenBoard(ctx context.Context, t Target) (b *Board, err error) {
 		b.loops = append(b.loops, loops)
 	}
 	return b, nil
+}
+
+func roomySettings() *boardpb.BoardSettings {
+	settings := state.DefaultSettings()
+	settings.MaxBoardBytes = state.MaxBoardBytes
+	return settings
 }
 
 // Close deletes the board, with its loops, and ends the connections.

@@ -68,7 +68,7 @@ func (o *Options) Validate() error {
 		return fmt.Errorf("--stalled %d: somebody of %d watchers has to read", o.Stalled, o.Watchers)
 	case o.Loops < 1 || o.Loops > heldAtMost || o.Leases < 0 || o.Leases > state.MaxTxn:
 		return fmt.Errorf("--loops %d --leases %d: it takes 1 to %d loops, of up to %d leases", o.Loops, o.Leases, heldAtMost, state.MaxTxn)
-	case o.Items < 1 && slices.Contains(o.Workloads, "work"):
+	case o.Items < 1 && slices.ContainsFunc(o.Workloads, isBacklog):
 		return fmt.Errorf("--items %d: it takes 1 or more", o.Items)
 	case o.Rate < 0:
 		return fmt.Errorf("--rate %d: it takes 0 or more", o.Rate)
@@ -87,6 +87,8 @@ func (o *Options) Validate() error {
 	}
 	return nil
 }
+
+func isBacklog(workload string) bool { return workload == "work" || workload == "work-rules" }
 
 // Row is what one workload did.
 type Row struct {
@@ -130,7 +132,7 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 				continue // it has one caller, however many others have
 			}
 			extent := fmt.Sprint(o.Warmup + o.Duration)
-			if workload == "work" {
+			if isBacklog(workload) {
 				extent = fmt.Sprint(o.Items, " items")
 			}
 			o.Progress(fmt.Sprintf("%s with %d callers for %s", workload, callers, extent))
@@ -206,8 +208,12 @@ func (o *Options) measure(ctx context.Context, workload string, l Load) (rows []
 		}
 		return []Row{{Workload: "watch: writes", Callers: 1, Sample: writes},
 			{Workload: "watch: events", Callers: o.Watchers - o.Stalled, Sample: deliveries}}, nil
-	case "work":
-		s, err := l.Drain(ctx, b.Backlog(o.Items))
+	case "work", "work-rules":
+		backlog := b.Backlog
+		if workload == "work-rules" {
+			backlog = b.BacklogWithRules
+		}
+		s, err := l.Drain(ctx, backlog(o.Items))
 		if err != nil {
 			return nil, err
 		}

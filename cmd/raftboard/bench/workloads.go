@@ -10,9 +10,9 @@ import (
 	"raftboard/client"
 )
 
-// Workloads lists what Work makes ready, and at last "work", which Drain measures, "watch", which Fanout measures, and "hold".
+// Workloads lists what Work makes ready, and at last "work" and "work-rules", which Drain measures, "watch", which Fanout measures, and "hold".
 func Workloads() []string {
-	return []string{"set", "append", "claim-complete", "get", "mixed", "queue", "complete-and-claim", "work", "watch", "hold"}
+	return []string{"set", "append", "claim-complete", "get", "mixed", "queue", "complete-and-claim", "work", "work-rules", "watch", "hold"}
 }
 
 // Work makes a workload ready, for which it may write to the board.

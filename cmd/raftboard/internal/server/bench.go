@@ -50,7 +50,7 @@ the workload gets no figures, and bench exits with 1.`,
 	f.IntVar(&o.Stalled, "stalled", 0, "in the watch workload, let this many watchers never read")
 	f.IntVar(&o.Loops, "loops", 1000, "in the hold workload, keep this many loops alive")
 	f.IntVar(&o.Leases, "leases", 5, "in the hold workload, give each loop this many 30s leases; measure for longer than that")
-	f.IntVar(&o.Items, "items", 100_000, "in the work workload, post and finish this many items, whatever --duration, --warmup and --rate say")
+	f.IntVar(&o.Items, "items", 100_000, "in the work and work-rules workloads, post and finish this many items, whatever --duration, --warmup and --rate say")
 	f.IntVar(&o.Rate, "rate", 0, "send at most this many operations a second in total (default: no limit, or 5 in hold)")
 	f.IntVar(&o.Size, "size", 256, "write values of this many bytes")
 	f.DurationVar(&o.Duration, "duration", 10*time.Second, "measure each workload for this long")

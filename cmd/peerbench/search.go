@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/concurrent"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	entryBytes = 300
+	topHits    = 10
+	writeEvery = 10 * time.Millisecond
+
+	commonWords = "function returns value type file"
+	// The function words that raftboard drops are in capitals, so that SQLite can be spared them too.
+	questions = `WHEN DOES THE garbage collector scan A stack?
+HOW IS A certificate chain verified?
+WHY CAN A goroutine deadlock ON A channel?
+WHICH registers DOES THE signal handler save?
+WHAT happens IF THE connection times out?
+WHERE ARE module versions cached?
+HOW DOES THE linker resolve relocations?
+IS IT safe TO copy A mutex?`
+)
+
+// searcher is a place of a system that takes part in the workloads of search.
+type searcher interface {
+	// add stores n entries of the text, numbered from first. It may run while find does.
+	add(ctx context.Context, text corpus, first, n int) error
+	// find returns how many of the best hits it got with their snippets.
+	find(ctx context.Context, question string) (int, error)
+}
+
+// corpus is the text that entries are cut from.
+type corpus string
+
+func (c corpus) entry(n int) string {
+	_, fromWord, _ := strings.Cut(string(c[n*7919%(len(c)-4*entryBytes):]), " ")
+	return strings.ToValidUTF8(fromWord[:entryBytes], "")
+}
+
+// goComments reads the distinct long comment lines of Go's own source, which is real text that every user of peerbench has.
+func goComments(ctx context.Context) (corpus, error) {
+	root, err := goTool(ctx, "env", "GOROOT")
+	if err != nil {
+		return "", err
+	}
+	var text strings.Builder
+	seen := map[string]bool{}
+	err = filepath.WalkDir(root+"/src/", func(path string, entry os.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || filepath.Ext(path) != ".go" {
+			return err
+		}
+		source, err := os.ReadFile(path)
+		for line := range strings.Lines(string(source)) {
+			if line, ok := strings.CutPrefix(strings.TrimSpace(line), "// "); ok && len(line) >= 50 && len(line) < entryBytes && !seen[line] {
+				seen[line] = true
+				text.WriteString(line + " ")
+			}
+		}
+		return err
+	})
+	return corpus(text.String()), err
+}
+
+// search fills a place, and then asks one question at a time beside a writer. It returns the mean time of a search for each workload.
+func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.Duration, err error) {
+	if r.text == "" {
+		if r.text, err = goComments(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.add(ctx, r.text, 0, r.o.entries); err != nil {
+		return nil, err
+	}
+	if err := await(ctx, "the nodes did not become idle", r.idle); err != nil {
+		return nil, err
+	}
+	var writer errgroup.Group
+	asked := make(chan struct{})
+	writer.Go(func() (err error) {
+		for n, pace := r.o.entries, time.Tick(writeEvery); err == nil && !concurrent.Closed(asked); n++ {
+			<-pace
+			err = p.add(ctx, r.text, n, 1)
+		}
+		return err
+	})
+	// Only whole passes count, so that every system gets the same mix of questions.
+	ask := func(atLeast time.Duration, list ...string) time.Duration {
+		began, n := time.Now(), 0
+		for ; err == nil && (n == 0 || n%len(list) > 0 || time.Since(began) < atLeast); n++ {
+			var hits int
+			if hits, err = p.find(ctx, list[n%len(list)]); err == nil && hits != topHits {
+				err = fmt.Errorf("%q has %d hits instead of %d: raise --entries", list[n%len(list)], hits, topHits)
+			}
+		}
+		return time.Since(began) / time.Duration(max(n, 1))
+	}
+	natural := strings.Split(questions, "\n")
+	first := ask(0, natural[0])
+	ask(r.o.warmup, append(natural, commonWords)...)
+	times = map[string]time.Duration{searchFirst: first, search: ask(r.o.duration, natural...), searchCommon: ask(r.o.duration, commonWords)}
+	close(asked)
+	return times, errors.Join(err, writer.Wait())
+}
+
+func (p boardPlace) add(ctx context.Context, text corpus, first, n int) error {
+	const perTxn, keys = 64, 1000
+	return concurrent.Each((n+perTxn-1)/perTxn, 8, func(txn int) error {
+		var ops []*boardpb.TxnOp
+		for i := first + txn*perTxn; i < first+min((txn+1)*perTxn, n); i++ {
+			value, _ := json.Marshal(text.entry(i)) // every string has an encoding
+			ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: fmt.Sprint("facts/t", i%keys), Value: value}}})
+		}
+		res, err := p.cluster.Client.Board(p.Name()).Txn(ctx, nil, ops)
+		if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+			err = &client.Error{Result: res}
+		}
+		return err
+	})
+}
+
+func (p boardPlace) find(ctx context.Context, question string) (int, error) {
+	found, _, err := p.cluster.Client.Board(p.Name()).Find(ctx, &wirepb.FindQuery{Text: strings.ToLower(question), Limit: topHits}, client.ReadOptions{})
+	return len(found.GetHits()), err
+}
