@@ -16,6 +16,7 @@ const (
 	usualPercent = 100 // as in GOGC
 	rarePercent  = 400
 	sharedExtra  = 256 << 20 // the most that this may cost a node that was not told how much memory is its own
+	besideState  = 48 << 20  // what a busy node keeps beside its boards, such as the cache of its log
 
 	busyBytes  = 32 << 20 // a node is busy if it allocates so much within busyWindow
 	busyWindow = 30 * time.Second
@@ -38,27 +39,34 @@ type pace struct {
 	allocated uint64    // by then
 }
 
-// percent takes the bytes that the process has allocated so far, and those to which Go applies the percentage.
-func (p *pace) percent(now time.Time, allocated, live uint64) int {
+// percent takes the bytes that the process has allocated so far, those to which Go applies the percentage, and
+// those that the boards count.
+//
+// The live heap alone would mislead: a replaced record stays until a collection has shown that no View needs it. So
+// rarer collections find more of the heap alive, and a fixed percentage would let it grow up to the limit.
+func (p *pace) percent(now time.Time, allocated, live, boards uint64) int {
 	if enough := allocated-p.allocated >= busyBytes; enough || now.Sub(p.since) >= busyWindow {
 		p.busy, p.since, p.allocated = enough, now, allocated
 	}
 	if !p.busy {
 		return usualPercent
 	}
-	return usualPercent + int(min(rarePercent-usualPercent, p.extra/(live/100+1)))
+	live = max(live, 1)
+	lasting := min(live, boards+besideState)
+	goal := 2*lasting + min(lasting*(rarePercent-usualPercent)/100, p.extra)
+	return max(usualPercent, int(100*goal/live)-100)
 }
 
 // paceCollector sets the collector's percentage until stop is called, unless the user has set GOGC. Until started is
 // called, extra does not apply: nearly all that a start allocates is state, so a collection would free little.
-func paceCollector(extra uint64) (started, stop func()) {
+func paceCollector(extra uint64) (started func(boards func() uint64), stop func()) {
 	if os.Getenv("GOGC") != "" {
-		return func() {}, func() {}
+		return func(func() uint64) {}, func() {}
 	}
 	was := debug.SetGCPercent(rarePercent)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	started = func() { running.Go(func() { (&pace{extra: extra}).follow(ctx) }) }
+	started = func(boards func() uint64) { running.Go(func() { (&pace{extra: extra}).follow(ctx, boards) }) }
 	return started, func() {
 		cancel()
 		running.Wait()
@@ -66,12 +74,12 @@ func paceCollector(extra uint64) (started, stop func()) {
 	}
 }
 
-func (p *pace) follow(ctx context.Context) {
+func (p *pace) follow(ctx context.Context, boards func() uint64) {
 	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}}
 	tick := time.Tick(paceEvery)
 	for set := rarePercent; ; {
 		metrics.Read(s)
-		if want := p.percent(time.Now(), s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64()); want != set {
+		if want := p.percent(time.Now(), s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64(), boards()); want != set {
 			set = want
 			debug.SetGCPercent(set) // it stops the world
 		}

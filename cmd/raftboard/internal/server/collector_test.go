@@ -26,9 +26,22 @@ func TestOnlyANodeWithItsOwnLimitTakesMuchMoreHeap(t *testing.T) {
 	} {
 		t.Setenv("GOMEMLIMIT", c.limit)
 		p := pace{extra: extraHeap(c.flag)}
-		if got := p.percent(time.Now(), busyBytes, c.live); got != c.want {
+		if got := p.percent(time.Now(), busyBytes, c.live, c.live); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
+	}
+}
+
+// On a follower whose large values are overwritten, nearly half of what a cycle allocates outlives it.
+func TestReplacedRecordsDoNotDriveTheHeapUp(t *testing.T) {
+	const boards = 10 << 20
+	p, live := pace{extra: 1 << 40}, uint64(boards)
+	for cycle := range uint64(50) {
+		room := live * uint64(p.percent(time.Now(), cycle*busyBytes, live, boards)) / 100
+		if live+room > 300<<20 {
+			t.Fatalf("the heap has %d MiB in cycle %d", (live+room)>>20, cycle)
+		}
+		live = boards + room*45/100
 	}
 }
 
@@ -51,7 +64,7 @@ func TestTheCollectorFollowsTheLoadUnlessGOGCIsSet(t *testing.T) {
 			}
 			started, stop := paceCollector(1 << 40)
 			expect("starting", 400)
-			started()
+			started(func() uint64 { return 1 << 40 })
 			time.Sleep(busyWindow)
 			expect("idle", 100)
 			runtime.KeepAlive(make([]byte, busyBytes))

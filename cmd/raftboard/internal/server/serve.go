@@ -286,11 +286,16 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	sd := sdnotify.New()
 	started := sd.ExtendStart()
 	s, err := transport.Start(ctx, cfg)
-	loaded()
 	started()
 	if err != nil {
 		return startError(err)
 	}
+	loaded(func() uint64 {
+		if n := s.Node(); n != nil {
+			return n.View().MemoryUsed()
+		}
+		return 0
+	})
 	if cfg.ManagesCertificates() {
 		cfg.AdvertiseGRPC = s.AdvertisedAddr()
 	}
