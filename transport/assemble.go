@@ -19,6 +19,7 @@ import (
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/monitor"
 	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/service"
 	"raftboard/transport/internal/watch"
 	"raftboard/transport/metrics"
@@ -62,7 +63,7 @@ func (s *Server) assembleAPI() (err error) {
 		return sessions.Inside.Load(), watchers.Inside.Load() + together.Inside.Load(), refused
 	}
 	s.monitor = &monitor.Monitor{Member: s.member, Links: s.enlist.Links, Wire: s.wire, Load: load, Timing: cfg.Timing,
-		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Memory: cfg.Memory, HTTPURL: s.httpURL(), Started: time.Now()}
+		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Memory: cfg.Memory, HTTPURL: s.httpURL(), Started: time.Now(), Indexes: query.NewIndexes(cfg.Memory)}
 	if s.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.monitor.Now); err != nil {
 		return err
 	}
@@ -75,7 +76,8 @@ func (s *Server) assembleAPI() (err error) {
 		Strangers: limits.NewGate("calls without a credential that it knows", auth.MaxStrangers)}
 	s.service = service.New(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
 	s.watches = &watch.Hub{Member: s.member, Service: s.service, Metrics: s.metrics, Watchers: watchers, Together: together, Shared: shared}
-	s.service.Bells = s.watches
+	s.service.Bells, s.service.Indexes = s.watches, s.monitor.Indexes
+	s.service.Indexes.Survives = s.service.Survives
 	if err := s.assembleAttachments(); err != nil {
 		return err
 	}

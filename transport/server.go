@@ -196,6 +196,7 @@ func (s *Server) belong() error {
 	s.running.Go(func() { s.enlist.FollowRecord(s.ctx, n) })
 	s.running.Go(func() { s.followLeader(n) })
 	s.running.Go(func() { s.service.RunReceipts(s.ctx) })
+	s.running.Go(func() { s.service.Indexes.Run(s.ctx, n.View) })
 	s.running.Go(func() { s.takeBackups(n) })
 	s.running.Go(func() { s.monitor.Attachments.Run(s.ctx) })
 	if planted.Bug("M21") { // the bug: a leader's own timer, of which the log knows nothing

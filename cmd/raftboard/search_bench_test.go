@@ -45,7 +45,7 @@ func BenchmarkFiftySearchesAtOnce(b *testing.B) {
 	check(concurrent.Each(100_000, 128, write))
 	term := cluster.Status(ctx).GetLeader().GetTerm()
 	var writes []float64
-	for b.Loop() {
+	fifty := func() {
 		searched := make(chan error, 1)
 		go func() {
 			searched <- concurrent.Each(50, 50, func(int) error {
@@ -60,6 +60,13 @@ func BenchmarkFiftySearchesAtOnce(b *testing.B) {
 		}
 		check(<-searched)
 	}
+	began := time.Now()
+	fifty() // the node has no index yet
+	cold := time.Since(began)
+	for b.Loop() {
+		fifty()
+	}
+	b.ReportMetric(cold.Seconds(), "cold-s")
 	slices.Sort(writes)
 	b.ReportMetric(writes[len(writes)*99/100], "write-p99-ms")
 	b.ReportMetric(float64(cluster.Status(ctx).GetLeader().GetTerm()-term), "elections")

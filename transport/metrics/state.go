@@ -31,6 +31,9 @@ type Now struct {
 	Attachments     *wirepb.AttachmentStoreState // nil while nobody uses them
 	AttachmentsLost uint64
 	RecentElections uint32 // in the last hour
+
+	SearchIndexBytes uint64
+	Searches         map[string]uint64 // by the way in which they were answered
 }
 
 // boardLabels is how many boards have series of their own; further ones are added up.
@@ -88,6 +91,10 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	o.gauge("raftboard_ready", "1 while /readyz answers 200.", oneIf(now.Ready))
 	o.backups(now.Backups, now.BackupFailures)
 	o.attachments(now.Attachments, now.AttachmentsLost)
+	o.gauge("raftboard_search_index_bytes", "The memory of this node's search indexes.", float64(now.SearchIndexBytes))
+	for way, n := range now.Searches {
+		o.counter("raftboard_searches_total", "Searches and ranked views, by whether they used an index or why they scanned.", n, "way", way)
+	}
 	if now.Node == nil {
 		return
 	}

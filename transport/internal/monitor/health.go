@@ -113,13 +113,14 @@ func (s *Monitor) Now() metrics.Now {
 	if n := s.Member.Node.Load(); n != nil {
 		elections = recentElections(n.View().Cluster(), n.Wall())
 	}
+	indexBytes, searches := s.Indexes.Usage()
 	return metrics.Now{
 		Ready: s.Member.Ready() == nil, CAExpires: caExpires, CertTTL: s.CertTTL, RecentElections: elections,
 		Node: s.Member.Node.Load(), Sessions: sessions, Watchers: watchers,
 		Refused:  refused,
 		LogBytes: dirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
 		Backups: s.Backups.State(), BackupFailures: s.Backups.Failures(),
-		Attachments: s.storeForMetrics(), AttachmentsLost: s.Attachments.Lost(),
+		Attachments: s.storeForMetrics(), AttachmentsLost: s.Attachments.Lost(), SearchIndexBytes: indexBytes, Searches: searches,
 		NameOf: func(id string) string {
 			if known := s.Member.NodeByID(id); known != nil {
 				return known.Name

@@ -52,6 +52,7 @@ type Monitor struct {
 	Backups *backups.Schedule // nil if this node takes none
 
 	Attachments *attachments.Service
+	Indexes     *query.Indexes
 
 	AdmitsNodes bool          // this node holds the key of the authority
 	CertTTL     time.Duration // 0 unless this node renews its own certificate

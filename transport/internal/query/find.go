@@ -29,7 +29,7 @@ const (
 	bytesPerRecord = 64
 )
 
-// Ranks tells whether a read scans the board for words.
+// Ranks tells whether a read searches the board for words.
 func Ranks(request *wirepb.ReadRequest) bool {
 	return request.GetFind() != nil || request.GetView().GetAbout() != ""
 }
@@ -59,7 +59,7 @@ func SearchTooSlow() *boardpb.Result {
 	return r
 }
 
-// A scan feeds records to a ranking.
+// A scan feeds records to a ranking, or to an index.
 type scan struct {
 	*rank.Ranking
 	ctx     context.Context
@@ -69,18 +69,26 @@ type scan struct {
 	spent   int
 	stopped bool
 
+	into     func(text []byte)
+	eachTurn func(spent int) // may be nil
+	index    *heldIndex      // if set, only the hits need to be read
+
 	landmarks []landmark
 	lastKey   string
 }
 
 func newScan(ctx context.Context, text string) *scan {
-	return &scan{Ranking: rank.New(text), ctx: ctx, landmarks: []landmark{{}}}
+	ranking := rank.New(text)
+	held, _ := ctx.Value(heldIndexKey{}).(*heldIndex)
+	return &scan{Ranking: ranking, into: ranking.Read, index: held, ctx: ctx, landmarks: []landmark{{}}}
 }
 
 // spend counts the work on one record, and tells whether the search may go on.
 func (s *scan) spend(bytes int) bool {
 	if s.spent += bytesPerRecord + bytes; s.spent >= bytesPerTurn {
-		runtime.Gosched()
+		if runtime.Gosched(); s.eachTurn != nil {
+			s.eachTurn(s.spent)
+		}
 		s.spent, s.stopped = 0, s.ctx.Err() != nil
 	}
 	return !s.stopped
@@ -103,7 +111,7 @@ func (s *scan) text(r record) []byte {
 // read leaves out the first segment of a key, or "which findings mention x" would match every finding.
 func (s *scan) read(r record) bool {
 	if s.member != "" {
-		s.Read(s.text(r))
+		s.into(s.text(r))
 		return s.spend(len(r.entry.GetValue()))
 	}
 	key := r.entry.GetKey()
@@ -114,10 +122,10 @@ func (s *scan) read(r record) bool {
 	for _, file := range r.entry.GetAttachments() {
 		s.buffer = append(append(s.buffer, file.Name...), ' ')
 	}
-	s.Read(s.buffer)
+	s.into(s.buffer)
 	labels := len(s.buffer)
 	text := s.text(r)
-	s.Read(text)
+	s.into(text)
 	return s.spend(labels + len(text))
 }
 
@@ -163,6 +171,34 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 	}
 }
 
+// page ranks the records, and returns some hits with a function that visits their records.
+func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch func(each func(place int, r record))) {
+	if s.index == nil {
+		all.walk("", func(r record) bool {
+			s.noteLandmark(r.entry.GetKey())
+			more := s.read(r)
+			s.End(s.Matched() && all.isDemoted(r))
+			return more
+		})
+		best = s.Best(offset + limit)
+		best = best[min(offset, len(best)):]
+		return best, func(each func(int, record)) { s.fetch(best, all.walk, each) }
+	}
+	x := s.index
+	defer x.release() // snippets of long texts take time
+	best = s.Search(x.words, x.parts(all), offset+limit, x.walkOrder)
+	best = best[min(offset, len(best)):]
+	found := make([]record, len(best))
+	for place, hit := range best {
+		found[place], _ = x.record(all, x.documents[hit.ID])
+	}
+	return best, func(each func(int, record)) {
+		for place := 0; place < len(found) && !s.stopped; place++ {
+			each(place, found[place])
+		}
+	}
+}
+
 func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.FindQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	pattern, refused := board.ReadPattern(b, cmp.Or(q.Pattern, "**"))
 	if refused != nil {
@@ -177,17 +213,10 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 	if q.Select != nil {
 		return selectValues(all, s, q, answer)
 	}
-	all.walk("", func(r record) bool {
-		s.noteLandmark(r.entry.GetKey())
-		more := s.read(r)
-		s.End(s.Matched() && (all.isInvalidated(r) || all.isSuperseded(r)))
-		return more
-	})
-	best := s.Best(int(q.Offset) + int(cmp.Or(q.Limit, defaultHits)))
-	best = best[min(int(q.Offset), len(best)):]
+	best, fetch := s.page(all, int(q.Offset), int(cmp.Or(q.Limit, defaultHits)))
 	out := &wirepb.FindAnswer{Hits: make([]*wirepb.Hit, len(best)), Total: uint64(s.Matches), Searched: uint64(s.Documents), LeftOut: all.leftOut(beyondScope == nil),
 		Unmatched: s.Unmatched()}
-	s.fetch(best, all.walk, func(place int, r record) {
+	fetch(func(place int, r record) {
 		hit, text := describeHit(all, r), s.text(r)
 		hit.Score, hit.Bytes = best[place].Score, uint64(len(text))
 		hit.Snippet, hit.Truncated = s.Snippet(text, snippetBytes)

@@ -23,6 +23,10 @@ import (
 
 // boardOfFindings has pieces of 300 bytes of the manual, perKey to a key.
 func boardOfFindings(t testing.TB, count, perKey int) *state.Board {
+	return machineOfFindings(t, count, perKey).View().Board("default")
+}
+
+func machineOfFindings(t testing.TB, count, perKey int) *fsm.FSM {
 	t.Helper()
 	pages, _ := filepath.Glob("../../../docs/*.md")
 	var manual []byte
@@ -46,7 +50,7 @@ func boardOfFindings(t testing.TB, count, perKey int) *state.Board {
 			commands = nil
 		}
 	}
-	return machine.View().Board("default")
+	return machine
 }
 
 func TestACancelledSearchStopsEarlyAndGivesNoPartialAnswer(t *testing.T) {
@@ -83,7 +87,7 @@ func TestEachHitOfALargeBoardIsTheRecordThatMatched(t *testing.T) {
 	}
 }
 
-// BenchmarkFind searches 100,000 and 1,000,000 entries of 300 bytes in turn, so that a noisy machine slows both alike.
+// BenchmarkFind scans 100,000 and 1,000,000 entries of 300 bytes in turn, so that a noisy machine slows both alike.
 // With -cpu 1, the time of a search is all the CPU that it takes.
 func BenchmarkFind(b *testing.B) {
 	search := func(findings *state.Board, size uint64, times int) float64 {

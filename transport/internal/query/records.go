@@ -22,8 +22,9 @@ type record struct {
 type records struct {
 	b        *state.Board
 	pattern  state.Pattern
-	keysOnly bool // as in a view
-	archived int  // messages that the last walk passed
+	keysOnly bool            // as in a view
+	archived int             // messages that the last walk passed
+	files    []*boardpb.File // of the board, once an index has asked for one
 }
 
 func (s *records) isEverything() bool { return s.pattern.String() == "**" }
@@ -38,7 +39,7 @@ func (s *records) walk(from string, each func(record) bool) {
 	more, prefix, e := true, s.pattern.Prefix(), new(boardpb.Entry)
 	if s.has(boardpb.Surface_SURFACE_KV) {
 		s.b.Keys(max(prefix, from), func(key string, k *state.Key) bool {
-			more = !k.Live() || !s.hasKey(key) || s.walkKey(key, k, e, each)
+			more = !s.hasKey(key) || !k.Live() || s.walkKey(key, k, e, each)
 			return more && strings.HasPrefix(key, prefix)
 		})
 	}
@@ -64,24 +65,30 @@ const prefetched = 16
 
 // walkKey visits what a key holds, and those of its older versions that were appended or that an item names.
 func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(record) bool) (more bool) {
+	return s.versions(key, k, 0, e, func(e *boardpb.Entry, current bool) bool {
+		r, searched := s.recordOf(e, current)
+		return !searched || s.isCopy(e) || s.copiesDeleted(e) || each(r)
+	})
+}
+
+func (s *records) recordOf(e *boardpb.Entry, current bool) (r record, searched bool) {
+	wanted := current || s.roleOf(e) != kindEntry
+	return record{entry: e, replaced: !wanted}, wanted || e.Appended
+}
+
+// versions visits those since a key was last deleted, from one on. From 0, the spared ones come first.
+func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Entry, visit func(e *boardpb.Entry, current bool) bool) (more bool) {
 	space, versions := s.b.Schema().Find(key), k.SinceDelete()
 	older := versions.Len() - k.Items(space).Len()
-	visit := func(e *boardpb.Entry, current bool) bool {
-		wanted := current || s.roleOf(e) != kindEntry
-		if (wanted || e.Appended) && !s.isCopy(e) && !s.copiesDeleted(e) {
-			more = each(record{entry: e, replaced: !wanted})
-		}
-		return more
+	if more = true; from == 0 && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
+		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { more = visit(e, false); return more })
 	}
-	if more = true; space == nil || space.Mode != boardpb.Mode_MODE_APPEND {
-		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { return visit(e, false) })
-	}
-	for i := 0; more && i < versions.Len(); i++ {
+	for i := versions.Find(from); more && i < versions.Len(); i++ {
 		if i%prefetched == 0 {
 			versions.Slice(i, min(i+prefetched, versions.Len())).Prefetch()
 		}
 		versions.Read(i, e)
-		visit(e, i >= older)
+		more = visit(e, i >= older)
 	}
 	return more
 }
@@ -152,6 +159,10 @@ func (s *records) itemOf(e *boardpb.Entry) *boardpb.Lease {
 }
 
 func refOf(e *boardpb.Entry) string { return e.Key + "@" + strconv.FormatUint(e.Version, 10) }
+
+// isDemoted tells the records that come after all others. If a rule in this file looks at another table or another key,
+// the index must learn of it in searchedTables or addEntry.
+func (s *records) isDemoted(r record) bool { return s.isInvalidated(r) || s.isSuperseded(r) }
 
 func (s *records) isSuperseded(r record) bool {
 	if r.entry == nil {

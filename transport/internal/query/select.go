@@ -53,7 +53,7 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 			if !s.spend(cost+len(e.Value)) || q.Text != "" && !s.read(record{entry: e}) {
 				return SearchTooSlow()
 			}
-			s.End(s.Matched() && (all.isInvalidated(record{entry: e}) || all.isSuperseded(record{entry: e})))
+			s.End(s.Matched() && all.isDemoted(record{entry: e}))
 		}
 		after, more = next, next != ""
 	}

@@ -101,6 +101,9 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 
 // rankEntries is the view.Ranker of a scan.
 func (s *scan) rankEntries(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
+	if s.index != nil {
+		return s.rankIndexed(entries, most)
+	}
 	walk := func(_ string, each func(record) bool) {
 		entries(func(e *boardpb.Entry) bool { return each(record{entry: e}) })
 	}

@@ -97,26 +97,62 @@ func (r *Ranking) keep(last bool) {
 	r.Matches++
 }
 
-// weights are those of the terms: the fewer documents have one, the more it counts.
+// weight is that of a term: the fewer documents have it, the more it counts.
+func (r *Ranking) weight(term int) float64 {
+	n, share := r.documentsOf[term], 1.0
+	if isVersioned(term) { // it never outweighs the exact word
+		n, share = min(n+r.documentsOf[term-1], r.Documents), versionedShare
+	}
+	return share * math.Log(1+(float64(r.Documents-n)+0.5)/(float64(n)+0.5))
+}
+
 func (r *Ranking) weights() []float64 {
 	weights := make([]float64, len(r.documentsOf))
-	for term, n := range r.documentsOf {
-		share := 1.0
-		if isVersioned(term) { // it never outweighs the exact word
-			n, share = min(n+r.documentsOf[term-1], r.Documents), versionedShare
-		}
-		weights[term] = share * math.Log(1+(float64(r.Documents-n)+0.5)/(float64(n)+0.5))
+	for term := range weights {
+		weights[term] = r.weight(term)
 	}
 	return weights
 }
 
-func compareHits(a, b Hit) int {
-	return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
+// score is what one term adds to a document. The conversion keeps a compiler from fusing operations for only one caller.
+func score(weight, count, length, average float64) float64 {
+	return weight * count * (saturation + 1) / (count + float64(saturation*(1-lengthWeight+lengthWeight*length/average)))
+}
+
+// leaders keeps the n best of some hits.
+type leaders struct {
+	n     int
+	order func(a, b int) int // of the ids of equal hits
+	hits  []Hit
+	bar   *Hit // n hits are at least this good
+}
+
+func (l *leaders) mayTake(hit Hit) bool {
+	return l.bar == nil || hit.tier < l.bar.tier || hit.tier == l.bar.tier && hit.Score >= l.bar.Score
+}
+
+func (l *leaders) add(hit Hit) {
+	if l.bar != nil && l.compare(hit, *l.bar) > 0 {
+		return
+	}
+	if l.hits = append(l.hits, hit); len(l.hits) == 2*l.n {
+		l.hits = l.sorted()
+		l.bar = &l.hits[l.n-1]
+	}
+}
+
+func (l *leaders) compare(a, b Hit) int {
+	return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.Score, a.Score), l.order(a.ID, b.ID))
+}
+
+func (l *leaders) sorted() []Hit {
+	slices.SortFunc(l.hits, l.compare)
+	return l.hits[:min(l.n, len(l.hits))]
 }
 
 // Best returns up to n hits, the best first, and equal ones in the order in which they were read. n must be positive.
-func (r *Ranking) Best(n int) (best []Hit) {
-	weights, average, trimmed := r.weights(), float64(r.words)/float64(r.Documents), false
+func (r *Ranking) Best(n int) []Hit {
+	weights, average, best := r.weights(), float64(r.words)/float64(r.Documents), leaders{n: n, order: cmp.Compare[int]}
 	for _, block := range r.blocks {
 		next := func() uint64 {
 			v, size := binary.Uvarint(block)
@@ -124,21 +160,12 @@ func (r *Ranking) Best(n int) (best []Hit) {
 			return v
 		}
 		for len(block) > 0 {
-			hit := Hit{ID: int(next()), tier: next()}
-			damping := saturation * (1 - lengthWeight + lengthWeight*float64(next())/average)
+			hit, length := Hit{ID: int(next()), tier: next()}, float64(next())
 			for range next() {
-				weight, count := weights[next()], float64(next())
-				hit.Score += weight * count * (saturation + 1) / (count + damping)
+				hit.Score += score(weights[next()], float64(next()), length, average)
 			}
-			if trimmed && compareHits(hit, best[n-1]) > 0 {
-				continue
-			}
-			if best = append(best, hit); len(best) == 2*n {
-				slices.SortFunc(best, compareHits)
-				best, trimmed = best[:n], true
-			}
+			best.add(hit)
 		}
 	}
-	slices.SortFunc(best, compareHits)
-	return best[:min(n, len(best))]
+	return best.sorted()
 }

@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/node"
 	"raftboard/transport/internal/query"
 	wirepb "raftboard/transport/pb"
@@ -20,11 +21,14 @@ func newSearchTurns() searchTurns { return make(searchTurns, max(1, runtime.GOMA
 
 // searchInTurn answers a search that has passed its fence. It takes the newest View only when its turn comes, so
 // the searches that wait keep no old state in memory.
-func (s *Service) searchInTurn(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+func (s *Service) searchInTurn(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest) (answer *wirepb.ReadResponse) {
 	select {
 	case s.searchTurns <- struct{}{}:
 		defer func() { <-s.searchTurns }()
-		return s.ReadView(ctx, n.View(), s.member.Leader(), actor, request)
+		s.Indexes.Search(ctx, n.View, actor, request, func(ctx context.Context, view *state.View) {
+			answer = s.ReadView(ctx, view, s.member.Leader(), actor, request)
+		})
+		return answer
 	case <-ctx.Done():
 		return s.FailedRead(query.SearchTooSlow())
 	case <-s.member.Draining:

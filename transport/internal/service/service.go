@@ -41,6 +41,7 @@ type Service struct {
 	forward  leaderLink
 	Hooks    Hooks
 	Bells    Bells
+	Indexes  *query.Indexes
 	metrics  *metrics.Metrics
 	logger   hclog.Logger
 	receipts *receipts
