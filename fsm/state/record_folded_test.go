@@ -42,6 +42,7 @@ func loadStates(t *testing.T, what string, states []*boardpb.Lease) (folded bool
 	if !slices.EqualFunc(rec.all(), want, same) || stored.sum() != sum || !proto.Equal(b.lease("claims/a"), states[2]) {
 		t.Errorf("%s: %v came back as %v", what, states[2], b.lease("claims/a"))
 	}
+	loadsAlikeFromAPage(t, what, states)
 	return stored.now.isFolded()
 }
 

@@ -117,6 +117,7 @@ type Page struct {
 	enc    encoder
 
 	attempts attemptRoom
+	folding  foldRoom
 }
 
 func (p *Page) split(frame []byte) error {
@@ -169,7 +170,12 @@ func (p *Page) Decode(frame []byte) error {
 	}
 	var e boardpb.Entry
 	var l boardpb.Lease
-	for _, text := range p.texts {
+	for i := 0; i < len(p.texts); i++ {
+		if folded := p.foldFirst(p.texts[i:]); folded != nil {
+			p.packed, i = append(p.packed, folded), i+foldedStates-1
+			continue
+		}
+		text := p.texts[i]
 		r := reader{b: text, share: true, checkText: true, attempts: &p.attempts}
 		if p.kind == kindEntry {
 			r.entry(&e)
@@ -201,7 +207,11 @@ func (l *Loader) LoadPage(p *Page) error {
 	switch p.kind {
 	case kindEntry, kindLease:
 		for _, record := range p.packed {
-			l.gather(p.kind, record)
+			if p.kind == kindLease && record.isFolded() {
+				l.loadFolded(record)
+			} else {
+				l.gather(p.kind, record)
+			}
 		}
 	case kindChange, kindNote:
 		var ev boardpb.Event

@@ -1,0 +1,68 @@
+package state
+
+import (
+	"bytes"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A snapshot spells out the three states of a finished item, and the state keeps one folded record of them. A page
+// makes that record from its bytes, so the three are never allocated, and other cores do the work.
+
+// foldRoom is the memory that a page uses for each item again.
+type foldRoom struct {
+	states [foldedStates]boardpb.Lease
+	past   [foldedStates - 1]*packed // of largeLeaseBytes each; they never enter a state, so they may change
+}
+
+// beginsWithItem tells whether the first three texts have one key, and a fourth has another.
+func beginsWithItem(texts [][]byte) bool {
+	key := func(i int) []byte { r := reader{b: texts[i]}; return r.bytes() }
+	return len(texts) > foldedStates && bytes.Equal(key(0), key(foldedStates-1)) && !bytes.Equal(key(0), key(foldedStates))
+}
+
+// foldFirst returns the folded record of the first three texts, or nil if they must be decoded one by one.
+func (p *Page) foldFirst(texts [][]byte) *packed {
+	if p.kind != kindLease || !beginsWithItem(texts) {
+		return nil
+	}
+	room, e := &p.folding, &p.enc
+	held, done := &room.states[1], &room.states[2]
+	r := reader{b: texts[2], share: true, checkText: true, attempts: &p.attempts}
+	if r.lease(done); r.end() != nil || !mayFold(done) {
+		return nil
+	}
+	sum := e.lease(p.board, done)
+	for i, text := range texts[:len(room.past)] { // fold checks them: it must get the same bytes from the done state
+		if len(text) == 0 || len(text) > largeLeaseBytes {
+			return nil
+		}
+		if room.past[i] == nil {
+			room.past[i] = (&encoder{b: make([]byte, largeLeaseBytes)}).pack(packed{})
+		}
+		e.start('L', p.board)
+		e.b = append(e.b, text...)
+		sum = sum.plus(e.sum())
+		r = reader{b: text, share: true}
+		r.lease(&room.states[i])
+		room.past[i].Rev, room.past[i].size = room.states[i].Rev, uint32(len(text))
+		copy(room.past[i].text(), text)
+	}
+	return e.fold(room.past[:], held, done, sum)
+}
+
+// loadFolded takes a record of foldFirst.
+func (l *Loader) loadFolded(p *packed) {
+	key := l.peek.of(p).Key
+	if len(l.gathered) > 0 && l.gathered[0].key() != key {
+		l.settle()
+	}
+	if len(l.gathered) == 0 && l.last.packedLease(key) == nil {
+		l.account(l.s.loadLease(l.last, key, []*packed{p}, &l.peek))
+		return
+	}
+	rec := unfold(p, l.last.name) // the lease may have states before these three
+	for _, state := range append(rec.past.versions, rec.now) {
+		l.gather(kindLease, state)
+	}
+}
