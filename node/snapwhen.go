@@ -31,6 +31,18 @@ func savesWork(work time.Duration, stateBytes uint64) bool {
 	return work >= max(leastWork, time.Duration(stateBytes)*workPerByte)
 }
 
+// A node at rest delays nobody with a snapshot, and may keep its log for days. So it takes one as soon as the replay
+// would last about as long as loading the state.
+const (
+	restShare   = 500 // a node rests if it applies for less than one part in so many of a whole interval
+	loadPerByte = 3 * time.Nanosecond
+)
+
+// savesWorkAtRest is savesWork for a node that has applied for recent in the time since its last look.
+func savesWorkAtRest(work, recent, sinceLook time.Duration, stateBytes uint64) bool {
+	return recent < sinceLook/restShare && work >= max(leastWork, time.Duration(stateBytes)*loadPerByte)
+}
+
 func (n *Node) workApplied() time.Duration { return time.Duration(n.restores.work.Load()) }
 
 // awaitSnapshotLook waits for one to two intervals, so that nodes do not write their snapshots at one time. It returns
@@ -84,7 +96,11 @@ func (g logGrowth) due(threshold uint64, size int64) bool {
 func (n *Node) snapshotLoop() {
 	var newest, from uint64 // the index of the newest snapshot, and how many bytes the log had then
 	var saved time.Duration // the work that was applied by then
-	for n.awaitSnapshotLook() {
+	for {
+		began, before := time.Now(), n.workApplied()
+		if !n.awaitSnapshotLook() {
+			return
+		}
 		size := int64(0)
 		metas, err := n.cuts.snaps.List()
 		if err != nil {
@@ -100,7 +116,9 @@ func (n *Node) snapshotLoop() {
 		}
 		last := n.raft.LastIndex()
 		grown := logGrowth{entries: last - min(newest, last), bytes: bytes - from}
-		if grown.entries == 0 || !grown.due(n.cfg.SnapshotThreshold, size) && !savesWork(work-saved, n.fsm.View().StateBytes()) {
+		stateBytes := n.fsm.View().StateBytes()
+		saves := savesWork(work-saved, stateBytes) || savesWorkAtRest(work-saved, work-before, time.Since(began), stateBytes)
+		if grown.entries == 0 || !grown.due(n.cfg.SnapshotThreshold, size) && !saves {
 			continue
 		}
 		if trail := n.raft.ReloadableConfig(); trail.TrailingLogs != grown.behind(n.cfg.TrailingLogs) {

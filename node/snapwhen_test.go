@@ -94,3 +94,21 @@ func TestASnapshotFollowsTheWorkThatARestartWouldRepeat(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeAtRestKeepsNoLongReplay(t *testing.T) {
+	for _, c := range []struct {
+		what         string
+		work, recent time.Duration
+		bytes        uint64
+		due          bool
+	}{
+		{"at rest", 4 * time.Second, time.Millisecond, 1 << 30, true},
+		{"under a light load", 4 * time.Second, 100 * time.Millisecond, 1 << 30, false},
+		{"with a replay that is shorter than the load", time.Second, 0, 1 << 30, false},
+		{"with next to nothing to replay", 10 * time.Millisecond, 0, 279, false},
+	} {
+		if got := savesWorkAtRest(c.work, c.recent, 15*time.Second, c.bytes); got != c.due {
+			t.Errorf("%s: due is %v", c.what, got)
+		}
+	}
+}
