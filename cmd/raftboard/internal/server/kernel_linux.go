@@ -3,6 +3,7 @@ package server
 import (
 	"os"
 	"runtime/debug"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +18,7 @@ const (
 	AskedToWait = "RAFTBOARD_TIMERS_LATE" // set for the program that asked already
 
 	setTimerSlack, getTimerSlack = 29, 30 // of prctl
+	populateWrite                = 23     // of madvise
 )
 
 // LateTimers lets the kernel be late by half a millisecond when it wakes a thread of a node, so that it
@@ -53,11 +55,11 @@ const heapAhead = 1 << 30
 // largePages asks the kernel for pages of 2 MiB where the heap of this process will grow. What a node
 // applies is new memory most of the time, and the first touch of each 4 KiB is a fault, which in a
 // virtual machine takes longer than the command. The runtime of Go knows no setting for it, so a piece
-// of the heap is taken, advised and given back: the heap grows into it.
-func largePages() {
+// of the heap is taken, advised and given back: the heap grows into it. It returns the piece's address, or 0.
+func largePages() (heap uintptr) {
 	trial, err := syscall.Mmap(-1, 0, 2*heapAhead, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil || syscall.Munmap(trial) != nil {
-		return // a small machine, or a limit: Go would end the process over it
+		return 0 // a small machine, or a limit: Go would end the process over it
 	}
 	// A Builder does not clear its memory. make clears all of it if its first page was used before, which takes seconds.
 	var reserved strings.Builder
@@ -65,5 +67,23 @@ func largePages() {
 	reserved.WriteByte(0) // an empty string has no address
 	ahead := unsafe.Slice(unsafe.StringData(reserved.String()), heapAhead)
 	_ = syscall.Madvise(ahead, syscall.MADV_HUGEPAGE) // or the pages are small ones
+	heap = uintptr(unsafe.Pointer(&ahead[0]))
 	debug.FreeOSMemory()
+	return heap
+}
+
+// prefault has the kernel provide the pages of that piece shortly before the heap reaches them, while starting is true.
+// A replay runs on one core, and would wait for each page to be cleared. No byte of the heap changes.
+func prefault(heap uintptr, starting func() bool) {
+	const page, lead = 2 << 20, 32 << 20
+	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}}
+	for done := uint64(0); heap != 0 && done < heapAhead && starting(); time.Sleep(20 * time.Millisecond) {
+		metrics.Read(s)
+		used := s[0].Value.Uint64() + s[1].Value.Uint64()
+		for ; done < min(used+min(used/4, lead), heapAhead); done += page {
+			if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, heap+uintptr(done), page, populateWrite); errno != 0 {
+				return // Linux before 5.14
+			}
+		}
+	}
 }

@@ -2,6 +2,8 @@
 
 package server
 
-func largePages() {}
+func largePages() uintptr { return 0 }
+
+func prefault(uintptr, func() bool) {}
 
 func LateTimers() {}

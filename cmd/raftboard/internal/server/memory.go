@@ -42,7 +42,8 @@ func declareMemory(fs *pflag.FlagSet, cfg *transport.Config) {
 
 // fitToMemory finds out how much memory the node has, unless --memory says so, and makes the garbage collector
 // keep below that. Without a limit the heap would grow to twice the state between two collections.
-func fitToMemory(cfg *transport.Config) error {
+// starting tells whether the node is still loading its state or replaying its log.
+func fitToMemory(cfg *transport.Config, starting func() bool) error {
 	if cfg.Memory > 0 && cfg.Memory < leastMemory {
 		return exitcode.Usagef("give the size with its unit, as in --memory 8GiB",
 			"--memory is %s, and a node needs at least %s", units.Size(cfg.Memory), units.Size(leastMemory))
@@ -56,7 +57,7 @@ func fitToMemory(cfg *transport.Config) error {
 		}
 	}
 	if cfg.Memory >= largePagesFrom {
-		largePages()
+		go prefault(largePages(), starting)
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(min(cfg.Memory, 1<<62) / 5 * 4)) // the rest is for the program's code and the kernel's buffers

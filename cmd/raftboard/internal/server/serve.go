@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -274,7 +275,12 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	}
 	loaded, stopPacing := paceCollector(extraHeap(cfg.Memory))
 	defer stopPacing()
-	if err := fitToMemory(&cfg); err != nil {
+	var server atomic.Pointer[transport.Server]
+	starting := func() bool {
+		s := server.Load()
+		return ctx.Err() == nil && (s == nil || s.Node() != nil && s.Node().Unapplied() > 0)
+	}
+	if err := fitToMemory(&cfg, starting); err != nil {
 		return err
 	}
 	signals := watchSignals(cfg.Logger) // before the start: a second signal ends that, too
@@ -290,6 +296,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if err != nil {
 		return startError(err)
 	}
+	server.Store(s)
 	loaded(func() uint64 {
 		if n := s.Node(); n != nil {
 			return n.View().MemoryUsed()
