@@ -251,3 +251,21 @@ func TestCopiesOfWrongOrReplacedTextComeLastAndStayOutOfViews(t *testing.T) {
 		}
 	})
 }
+
+func TestANodeSearchesItsIndexAndShowsItInTheMetrics(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := guardedCluster(t)
+		ann := g.teammate("ann")
+		ann.do(`append {key: "findings/db" value: '"the pool deadlocks"'}`)
+		_, hits := ann.find(&wirepb.FindQuery{Text: "deadlock"})
+		var searches, bytes float64
+		for i := range g.Members {
+			now := samples(g.Cluster, i)
+			searches, bytes = searches+now[`searches_total{way="index"}`], bytes+now["search_index_bytes"]
+		}
+		if len(hits) != 1 || searches != 1 || bytes == 0 {
+			t.Errorf("%v, from %v searches of an index of %v bytes", hits, searches, bytes)
+		}
+	})
+}

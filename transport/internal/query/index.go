@@ -19,7 +19,7 @@ var searchedTables = [...]string{"entry", "posted", "file", "lease", "spared", "
 const messageNames, fileNames = "~1", "~2"
 
 // What an index counts for its own records. For the share of removed documents, each weighs some words more than it has.
-const bytesPerSource, bytesPerDocument, wordsPerDocument = 150, 40, 100
+const bytesPerSource, bytesPerDocument, wordsPerDocument = 150, 48, 100
 
 // An index has the words of one board at one log index, and what else a search must know of each record.
 // It shares no memory with the records.
@@ -47,7 +47,7 @@ func stampOf(b *state.Board) (uint64, origin) {
 	return at, origin{instance, b.Settings(), b.Cluster().Level}
 }
 
-// A source is a key, a message or a file.
+// A source is a key, a message or a file. The name of an author has one too, only for its number.
 type source struct {
 	name       string
 	oldest     uint64   // version in the key's history
@@ -57,9 +57,9 @@ type source struct {
 
 // A document is one record. The input of a triggered item has a second one behind it, for readers who may not see its cause.
 type document struct {
-	version       uint64
-	source, cause uint32
-	flags         uint8
+	version, rev          uint64
+	source, cause, author uint32 // among the sources
+	flags                 uint16
 }
 
 const (
@@ -69,6 +69,7 @@ const (
 	docArchived
 	docTriggered
 	docWithheld
+	docViewed       // current, and not invalidated
 	docCopy         // see isCopy
 	docCauseDeleted // see copiesDeleted
 )
@@ -234,7 +235,7 @@ func (u *update) add(d document, r record) uint32 {
 
 // addEntry also notes which other sources judge looks at for this entry.
 func (u *update) addEntry(n uint32, e *boardpb.Entry) uint32 {
-	id := u.add(document{version: e.Version, source: n}, record{entry: e})
+	id := u.add(document{version: e.Version, rev: e.Rev, source: n, author: u.sourceOf(e.Author)}, record{entry: e})
 	others := []string{e.ForClaim.GetKey()}
 	if e.Triggered {
 		others = append(others, nameOfRef(e.Cites[0]), u.all.b.EntryByRef(e.Cites[0]).GetForClaim().GetKey())
@@ -281,6 +282,7 @@ func (u *update) judgeAgain(ids []uint32) {
 // judge sets the flags of a document, by the rules of the scan.
 func (u *update) judge(id uint32, r record, searched bool) {
 	flags := flagIf(!searched, docHidden) | flagIf(!searched && r.message != nil, docArchived)
+	flags |= flagIf(r.current && (u.all.b.Invalidations() == 0 || u.all.b.Invalidation(state.EntryRef(r.entry)) == nil), docViewed)
 	if e := r.entry; e.GetTriggered() {
 		flags |= docTriggered | flagIf(u.all.isCopy(e), docCopy) | flagIf(u.all.copiesDeleted(e), docCauseDeleted)
 		withheld := record{entry: new(state.KeyScope).Shown(e), replaced: r.replaced}
@@ -289,7 +291,7 @@ func (u *update) judge(id uint32, r record, searched bool) {
 	u.documents[id].flags = flags | flagIf(u.all.isDemoted(r), docDemoted)
 }
 
-func flagIf(is bool, flag uint8) uint8 {
+func flagIf(is bool, flag uint16) uint16 {
 	if is {
 		return flag
 	}

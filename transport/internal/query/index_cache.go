@@ -68,7 +68,6 @@ type slot struct {
 // A heldIndex stays at the state that a read shows, until release.
 type heldIndex struct {
 	*index
-	scope   *state.KeyScope
 	release func()
 }
 
@@ -97,7 +96,7 @@ func (c *Indexes) Search(ctx context.Context, newest func() *state.View, actor *
 		way = scanNarrow
 	} else if s := c.slotFor(view, slotName{request.Board, request.GetFind().GetMember()}); s != nil {
 		if view, way = c.hold(ctx, s, newest); way == byIndex {
-			held := &heldIndex{&s.index, state.ScopeOf(view.Cluster(), actor), sync.OnceFunc(s.held.RUnlock)}
+			held := &heldIndex{&s.index, sync.OnceFunc(s.held.RUnlock)}
 			defer held.release()
 			ctx = context.WithValue(ctx, heldIndexKey{}, held)
 		}

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/fsm/view"
 	"raftboard/transport/internal/rank"
 )
 
@@ -32,20 +33,28 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 	return r, false
 }
 
+// matcherOf is Match, but several times faster for the usual patterns.
+func matcherOf(p state.Pattern) func(key string) bool {
+	prefix := p.Prefix()
+	anyDepth, oneLevel := p.String() == "**" || p.String() == strings.TrimSuffix(prefix, "/")+"/**", p.String() == prefix+"*"
+	return func(key string) bool {
+		return strings.HasPrefix(key, prefix) && (anyDepth || oneLevel && strings.IndexByte(key[len(prefix):], '/') < 0 || p.Match(key))
+	}
+}
+
 // parts picks the documents that a walk would visit, and counts archived messages as it does.
 func (x *index) parts(all *records) []rank.Part {
 	keys, messages, files := all.has(boardpb.Surface_SURFACE_KV), all.has(boardpb.Surface_SURFACE_TRANSCRIPT), all.has(boardpb.Surface_SURFACE_FILE)
 	within, scope := make([]bool, len(x.sources)), all.b.Scope()
-	prefix := all.pattern.Prefix() // the usual patterns need only this, which is several times faster than Match
-	anyDepth, oneLevel := all.isEverything() || all.pattern.String() == strings.TrimSuffix(prefix, "/")+"/**", all.pattern.String() == prefix+"*"
+	matches := matcherOf(all.pattern)
 	for i := range x.sources {
 		switch name := x.sources[i].name; {
 		case strings.HasPrefix(name, messageNames):
 			within[i] = messages
 		case strings.HasPrefix(name, fileNames):
 			within[i] = files
-		case keys && strings.HasPrefix(name, prefix):
-			within[i] = (anyDepth || oneLevel && strings.IndexByte(name[len(prefix):], '/') < 0 || all.pattern.Match(name)) && (scope == nil || scope.Reaches(name))
+		case keys:
+			within[i] = matches(name) && (scope == nil || scope.Reaches(name))
 		}
 	}
 	parts := make([]rank.Part, len(x.documents))
@@ -82,22 +91,45 @@ func (x *index) walkOrder(a, b int) int {
 	return cmp.Compare(first.version, second.version)
 }
 
-// rankIndexed is rankEntries for a scan that has an index. The view still says which entries count.
-func (s *scan) rankIndexed(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
-	x := s.index
-	defer x.release()
-	parts, places, place := make([]rank.Part, len(x.documents)), make([]uint32, len(x.documents)), uint32(0)
-	entries(func(e *boardpb.Entry) bool {
-		id, _ := x.find(x.sources[x.byName[e.Key]].documents, e.Version)
-		if e.Triggered && x.withholds(x.scope, x.documents[id]) {
-			id++
+// rankByIndex gives a view a Ranker that reads no entries. It learns what the view hides from the walk that finds the pins.
+func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
+	x, hides, hidden := s.index, q.Hides, make([]bool, len(s.index.documents))
+	q.Hides = func(cur *state.Current) bool {
+		if !hides(cur) {
+			return false
 		}
-		parts[id], places[id], place = rank.Searched, place, place+1
-		return s.spend(0)
-	})
-	for _, hit := range s.Search(x.words, parts, most, func(a, b int) int { return cmp.Compare(places[a], places[b]) }) {
-		d := x.documents[hit.ID]
-		best = append(best, state.Ref{Key: x.sources[d.source].name, Number: d.version})
+		id, _ := x.find(x.sources[x.byName[cur.Ref().Key]].documents, cur.Ref().Number)
+		hidden[id] = true
+		return true
 	}
-	return best, s.Matches
+	q.Ranker = func(_ func(func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
+		defer x.release()
+		within, parts := make([]bool, len(x.sources)), make([]rank.Part, len(x.documents))
+		for n, text := range slices.Concat(q.Subscribe, q.Pinned) {
+			pattern, _ := state.ParsePattern(text) // the view has checked it
+			has := matcherOf(pattern)
+			for i := range x.sources {
+				if has(x.sources[i].name) {
+					within[i] = n < len(q.Subscribe)
+				}
+			}
+		}
+		viewer, hasWritten := x.byName[q.Viewer]
+		for id, d := range x.documents {
+			if d.flags&(docViewed|docRemoved|docWithheld) == docViewed && within[d.source] && !hidden[id] && (q.Mine || !hasWritten || d.author != viewer) {
+				if d.flags&docTriggered != 0 && x.withholds(scope, d) {
+					id++
+				}
+				parts[id] = rank.Searched
+			}
+		}
+		newestFirst := func(a, b int) int {
+			return cmp.Or(cmp.Compare(x.documents[b].rev, x.documents[a].rev), x.walkOrder(b, a))
+		}
+		for _, hit := range s.Search(x.words, parts, most, newestFirst) {
+			d := x.documents[hit.ID]
+			best = append(best, state.Ref{Key: x.sources[d.source].name, Number: d.version})
+		}
+		return best, s.Matches
+	}
 }

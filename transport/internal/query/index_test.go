@@ -163,7 +163,7 @@ func (w *searchWalk) inLoop() func(string, ...any) *boardpb.Result {
 	}
 }
 
-const frequentChanges = "append append append set set post post delete work work work rework retry retry reopen edit purge invalidate trigger say supersede " +
+const frequentChanges = "append append append txn set set post post delete work work work rework retry retry reopen edit purge invalidate trigger say supersede " +
 	"file_create file_append file_rename file_delete compact phase"
 const rareChanges = "archive archive settings fork recreate restore restore snapshot snapshot"
 
@@ -171,6 +171,9 @@ func (w *searchWalk) change(kind string) *boardpb.Result {
 	switch path, message := w.pick("/shared_memory/pool.md /shared_memory/b.md"), w.now().LastMessage()-w.Uint64N(2); kind {
 	case "append":
 		return w.do(`append {key: %q value: %q source: %q}`, w.plainKey(), w.value(), w.pick("pool.go x"))
+	case "txn":
+		return w.do(`actor {principal: "bob" roles: ROLE_WORKER} txn {ops {append {key: "facts/x" value: %q}} ops {append {key: "facts/y" value: %[1]q}}
+			ops {append {key: "facts/x" value: %[1]q}}}`, w.value())
 	case "set":
 		return w.do(`set {key: %q value: %q overwrite: true}`, w.plainKey(), w.value())
 	case "post":

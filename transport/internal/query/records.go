@@ -16,6 +16,7 @@ type record struct {
 	message  *boardpb.Message
 	file     *boardpb.File
 	replaced bool // it was appended to a key that has been set since
+	current  bool // its key holds it now
 }
 
 // records are those of a board that a search may look at. Each walk has the same order: keys, messages, files.
@@ -73,7 +74,7 @@ func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(
 
 func (s *records) recordOf(e *boardpb.Entry, current bool) (r record, searched bool) {
 	wanted := current || s.roleOf(e) != kindEntry
-	return record{entry: e, replaced: !wanted}, wanted || e.Appended
+	return record{entry: e, replaced: !wanted, current: current}, wanted || e.Appended
 }
 
 // versions visits those since a key was last deleted, from one on. From 0, the spared ones come first.

@@ -33,6 +33,9 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 			hideOnlyJob(b, &request, callerOf(b, request.Viewer, job))
 		}
 	}
+	if about != nil && about.index != nil {
+		about.rankByIndex(&request, b.Scope())
+	}
 	v, refused := view.Render(b, request)
 	if about != nil && about.stopped {
 		return SearchTooSlow()
@@ -101,9 +104,6 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 
 // rankEntries is the view.Ranker of a scan.
 func (s *scan) rankEntries(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
-	if s.index != nil {
-		return s.rankIndexed(entries, most)
-	}
 	walk := func(_ string, each func(record) bool) {
 		entries(func(e *boardpb.Entry) bool { return each(record{entry: e}) })
 	}

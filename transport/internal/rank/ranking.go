@@ -164,7 +164,9 @@ func (r *Ranking) Best(n int) []Hit {
 			for range next() {
 				hit.Score += score(weights[next()], float64(next()), length, average)
 			}
-			best.add(hit)
+			if best.mayTake(hit) {
+				best.add(hit)
+			}
 		}
 	}
 	return best.sorted()
