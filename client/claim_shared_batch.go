@@ -77,6 +77,7 @@ type sharedBatch struct {
 	encoded *[]byte // the steps; a caller that leaves may change its result afterwards
 	steps   int
 	timer   *time.Timer
+	waiting sync.WaitGroup // the callers in await
 
 	reports     []*boardpb.AttemptReport // that ride on the steps
 	reportBytes int
@@ -153,6 +154,7 @@ func ownCopy(err error) error {
 
 // await returns nil once the batch is settled, or the error of a caller who cannot wait for that.
 func (s *sharedBatch) await(ctx context.Context) error {
+	defer s.waiting.Done()
 	select {
 	case <-s.tried:
 		if s.lost == nil {
@@ -179,10 +181,7 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if batch = s.gathering; batch == nil {
-		if time.Since(s.lastSent) >= slowAfter {
-			s.writeOff()
-		}
-		if s.inFlight < fewCalls {
+		if s.writeOffIfSlow(); s.inFlight < fewCalls {
 			return nil, 0, s.takeOff(1)
 		}
 		batch = b.newSharedBatch()
@@ -192,6 +191,7 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 		return nil, 0, s.takeOff(1)
 	}
 	*batch.encoded = encoded
+	batch.waiting.Add(1)
 	if cmd.WithReport != nil {
 		batch.reports = append(batch.reports, cmd.WithReport.Attempts...)
 		batch.reportBytes += proto.Size(cmd.WithReport)
@@ -225,13 +225,19 @@ func (b *Board) newSharedBatch() *sharedBatch {
 // writeOff stops counting the calls in flight. Called with s.mu held.
 func (s *sharing) writeOff() { s.inFlight, s.era = 0, s.era+1 }
 
+func (s *sharing) writeOffIfSlow() {
+	if time.Since(s.lastSent) >= slowAfter {
+		s.writeOff()
+	}
+}
+
 // takeOff counts calls as in flight. Called with s.mu held.
 func (s *sharing) takeOff(calls int) flight {
 	s.inFlight, s.lastSent = s.inFlight+calls, time.Now()
 	return flight{s.era, calls}
 }
 
-// landed gives the places of calls that have ended to those that have gathered.
+// landed gives the places of calls that have ended to those that have gathered. Those do not wait for fewer than they are.
 func (b *Board) landed(f flight) {
 	s := &b.sharing
 	s.mu.Lock()
@@ -239,7 +245,7 @@ func (b *Board) landed(f flight) {
 	if f.era != s.era {
 		return
 	}
-	if s.inFlight -= f.calls; s.gathering != nil && s.inFlight < fewCalls {
+	if s.inFlight -= f.calls; s.gathering != nil && s.inFlight < max(fewCalls, s.gathering.steps) {
 		b.sendGathered()
 	}
 }
@@ -265,6 +271,22 @@ func (b *Board) sendGathered() {
 	close(batch.tried)
 }
 
+// handOut wakes the callers of an answered batch, which count as in flight until all have run. So those who come
+// right back form the next batch. Otherwise the first few would go alone, and the rest would wait for their answers.
+func (b *Board) handOut(batch *sharedBatch, f flight) {
+	s := &b.sharing
+	s.mu.Lock()
+	if s.writeOffIfSlow(); f.era != s.era {
+		f = s.takeOff(f.calls)
+	}
+	s.mu.Unlock()
+	close(batch.settled)
+	close(batch.tried)
+	batch.waiting.Wait()
+	runtime.Gosched()
+	b.landed(f)
+}
+
 // sendShared sends a batch. If the answer is lost, it asks until it knows or the client closes, because
 // keepalives would hold for ever what the batch was granted.
 func (b *Board) sendShared(batch *sharedBatch, f flight) {
@@ -280,10 +302,7 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 	ans, err := b.submit(b.c.ctx, cmd)
 	if !errors.Is(err, ErrUnknown) {
 		batch.ans, batch.err = ans, b.judgeBatch(ans, err, batch.steps)
-		close(batch.settled)
-		close(batch.tried)
-		runtime.Gosched() // callers who come right back join the next batch, and do not have to wait for the one after it
-		b.landed(f)
+		b.handOut(batch, f)
 		return
 	}
 	b.landed(f)

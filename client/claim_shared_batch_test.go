@@ -200,6 +200,36 @@ func TestSlowCallsHoldUpOthersOnlyBriefly(t *testing.T) {
 	})
 }
 
+func TestTheCallersOfABatchGoOnTogetherAndDoNotWaitForAFewOthers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const slots, few, far = 100, 4, 80 * time.Millisecond
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b.postMany(3*slots, 8)
+		held := b.hold(slots)
+		b.cluster.Net.SetShape(clustertest.Others, b.cluster.Members[0].Host, clustertest.Shape{Delay: far})
+		var prompt atomic.Int32
+		atOnce(held, func(i int, l *client.Lease) {
+			next, _, err := l.CompleteAndClaimNext(t.Context(), client.Done{}, "jobs/*", client.NextOptions{})
+			if i < few { // these went alone, and go again just before the batch is answered
+				time.Sleep(client.SlowAfter * 3 / 4)
+			}
+			began := time.Now()
+			if err == nil {
+				next, _, err = next.CompleteAndClaimNext(t.Context(), client.Done{}, "jobs/*", client.NextOptions{})
+			}
+			if err != nil {
+				t.Error(err)
+			} else if next.Shared() && time.Since(began) < far+client.SlowAfter/2 {
+				prompt.Add(1)
+			}
+		})
+		if prompt.Load() <= few {
+			t.Errorf("only %d of %d calls shared a commit without waiting", prompt.Load(), slots)
+		}
+	})
+}
+
 func TestWhoLeavesASharedBatchGivesItsItemBackAndTheOthersKeepTheirs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
