@@ -31,6 +31,8 @@ type machine struct {
 
 	alone  bool // nobody waits for what the commands answer
 	traced bool // but a trace shows it
+
+	commitsEachStep bool // tests set it, to compare steps that share a commit with those that do not
 }
 
 func newMachine(s *state.State) *machine {

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -12,14 +14,22 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 	m.steps.Begin(x)
 	x.Commit() // idempotency keys that lapsed
 	var results []*boardpb.Result
-	if m.heard() {
-		results = make([]*boardpb.Result, 0, len(steps))
-	}
-	for _, step := range steps {
-		if one := m.workStep(m.steps.Command(step)); m.heard() {
-			results = append(results, one)
-		} else {
-			m.state.ReuseResults()
+	for part := range slices.Chunk(steps, state.ExpiredPerStep) {
+		answers := make([]*boardpb.Result, len(part), state.ExpiredPerStep)
+		for i, step := range part {
+			m.steps.Command(step)
+			answers[i] = m.steps.Admit(m.state.Cluster())
+		}
+		m.state.PutOffRetention(c.Board, part, func() {
+			for i := 0; i < len(part); {
+				i += m.commitSteps(c.Loop, part[i:], answers[i:])
+			}
+		})
+		if m.state.AtLevel(state.Level5) {
+			m.retain(c.Board)
+		}
+		if m.heard() {
+			results = append(results, answers...)
 		}
 	}
 	x = m.state.BeginTxn(c.Board, c)
@@ -31,15 +41,43 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 	return r
 }
 
-// workStep takes a step through those stages of run, onBoard and once that its batch has not passed for it.
-func (m *machine) workStep(c *boardpb.Command) *boardpb.Result {
-	s := m.state
-	if r := m.steps.Admit(s.Cluster()); r != nil {
-		m.steps.Answered(nil, r, false)
-		return r
+// commitSteps runs the first of some steps, and those that can share its commit, and returns how many ran. It fills in their
+// answers. A step that has one already was not admitted.
+func (m *machine) commitSteps(loop string, steps []*boardpb.WorkStep, answers []*boardpb.Result) (ran int) {
+	s, c := m.state, m.steps.Command(steps[0])
+	if answers[0] != nil {
+		m.steps.Answered(nil, answers[0], false)
+		return 1
 	}
 	m.expire(c)
-	x := s.BeginTxn(c.Board, c)
+	m.steps.Mark()
+	x, budget := s.BeginTxn(c.Board, c), *s.Budget()
+	shares := len(steps) > 1 && !m.commitsEachStep && x.MayShare(steps[0], loop)
+	for {
+		answers[ran] = m.workStep(x, c)
+		took := answers[ran].Outcome == boardpb.Outcome_OUTCOME_OK
+		if !m.heard() {
+			s.ReuseResults()
+		}
+		if !took && ran > 0 { // a refusal discards the earlier steps too, so they run again without it
+			x.Discard()
+			m.steps.Rewind()
+			*s.Budget() = budget
+			clear(answers[:ran+1])
+			return m.commitSteps(loop, steps[:ran], answers)
+		}
+		if ran++; !shares || !took || len(m.rest) > 0 || ran == len(steps) || answers[ran] != nil || !x.MayShare(steps[ran], loop) || !x.NextStep() {
+			break
+		}
+		c = m.steps.Command(steps[ran])
+	}
+	m.commit(x, m.rest)
+	m.retain(c.Board)
+	return ran
+}
+
+// workStep takes a step through those stages of once that its batch has not passed for it.
+func (m *machine) workStep(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	m.rest = nil
 	r := board.LiveLoop(x)
 	runs := r == nil
@@ -50,8 +88,6 @@ func (m *machine) workStep(c *boardpb.Command) *boardpb.Result {
 	r.Rev = x.PendingRev()
 	m.steps.Answered(x, r, runs)
 	board.CountLateHolder(x, r)
-	m.commit(x, m.rest)
-	m.retain(c.Board)
 	return r
 }
 

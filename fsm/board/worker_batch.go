@@ -11,7 +11,7 @@ import (
 )
 
 // constant: the operation work_batch. Its descriptor decides what concerns all steps. Package fsm then runs them,
-// because each takes a commit of its own.
+// because each takes a rev of its own.
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
 	usesLevel5: func(o *boardpb.WorkBatch) bool {
@@ -47,17 +47,27 @@ type Steps struct {
 	release   boardpb.Command_Release
 	claimNext boardpb.Command_ClaimNext
 
-	joins    bool // of the current step
-	metRetry bool // a claim has found an item past its first attempt
+	joins   bool // of the current step
+	summary boardpb.Kept
 
+	stepsSoFar
+	marked stepsSoFar // see Mark
+}
+
+// stepsSoFar is what the steps of a batch leave to the later ones.
+type stepsSoFar struct {
+	metRetry              bool   // a claim has found an item past its first attempt
 	newestKey, newestLoop string // of the last item that a claim_next was granted
 
-	granted int                     // bytes of the items in the answer so far
-	told    map[toldEnding]struct{} // endings in the answer so far
+	granted int                     // bytes of the items in the answer
+	told    map[toldEnding]struct{} // endings in the answer
 	ownTold []*boardpb.Ended        // endings for the answer to the whole batch
-	summary boardpb.Kept
-	kept    []byte // the summaries of the steps so far
+	kept    []byte                  // the summaries of the steps
 }
+
+// Mark notes the point to which Rewind goes back. The steps in between must tell no endings.
+func (s *Steps) Mark()   { s.marked = s.stepsSoFar }
+func (s *Steps) Rewind() { s.stepsSoFar = s.marked }
 
 type toldEnding struct {
 	loop, key  string
@@ -67,8 +77,7 @@ type toldEnding struct {
 // Begin starts with the work batch that is the Txn's command.
 func (s *Steps) Begin(x *state.Txn) {
 	c := x.Command()
-	s.batch, s.granted, s.told, s.ownTold, s.kept = c, 0, nil, nil, s.kept[:0]
-	s.metRetry = false
+	s.batch, s.stepsSoFar = c, stepsSoFar{kept: s.kept[:0]}
 	s.scoped = len(CredentialByID(x.Cluster(), c.Actor.GetCredential()).GetKeys()) > 0
 }
 
@@ -270,7 +279,7 @@ func (s *Steps) Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 		remember(x, r, hash, s.kept)
 	}
 	r.Ended = append(r.Ended, s.ownTold...)
-	*s = Steps{kept: s.kept, summary: boardpb.Kept{Numbers: s.summary.Numbers}} // the log entry may go
+	*s = Steps{stepsSoFar: stepsSoFar{kept: s.kept}, summary: boardpb.Kept{Numbers: s.summary.Numbers}} // the log entry may go
 }
 
 // recallSteps rebuilds the answer to each step.

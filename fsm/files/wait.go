@@ -50,6 +50,9 @@ func wait(x *state.Txn, o *boardpb.FileWait) *boardpb.Result {
 // Wake ends the waits that a commit has news for. It runs behind everything else that the commit
 // does, so that what waits is told of a state that stays (SPEC SM-42, SM-43).
 func Wake(x *state.Txn) {
+	if !x.NewsAwaited() {
+		return
+	}
 	news, more := x.Stirs()
 	if news || more {
 		for _, w := range x.WaitForNews() {

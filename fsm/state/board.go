@@ -95,6 +95,9 @@ type board struct {
 	expiring      []expiringItems // by namespace
 	retention     Deadline        // when the next of those goes; zero: never
 	stallCheck    int64           // the time of its deadline for stalls, or 0
+
+	taken           []*boardpb.Lease // ready items that have left the queues for earlier steps of the open Txn
+	retentionPutOff bool             // see PutOffRetention
 }
 
 // head holds the numbers of a board. A Txn works on a copy.

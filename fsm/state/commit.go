@@ -2,6 +2,7 @@ package state
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -21,9 +22,7 @@ func (x *Txn) Commit() (rev uint64) {
 	x.releaseSpared()
 	x.trimRuns()
 	dropped := x.droppedVersions()
-	if len(x.events) > 0 {
-		x.head.rev++
-	}
+	x.head.rev, b.taken = x.PendingRev(), b.taken[:0]
 	x.changed.each(func(t anyTable) { t.describe().commit(x, at) })
 	b.unpublished |= x.changed
 	for _, w := range b.triggers.stalls {
@@ -51,7 +50,7 @@ func (x *Txn) empty() bool {
 
 // PendingRev is the rev an answer names: the commit's, or the board's when it takes none.
 func (x *Txn) PendingRev() uint64 {
-	if len(x.events) > 0 {
+	if len(x.events) > x.earlier.events {
 		return x.head.rev + 1
 	}
 	return x.head.rev
@@ -80,13 +79,6 @@ func (x *Txn) commitKeys(at uint64) {
 	for _, ch := range entryTable.staged(x).list {
 		x.commitKey(at, &ch)
 	}
-}
-
-func (x *Txn) commitLeases(at uint64) {
-	for _, ch := range leaseTable.staged(x).list {
-		x.commitLease(at, x.b.keptKey(ch.key), ch.v)
-	}
-	x.commitTurns(at)
 }
 
 func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
@@ -130,21 +122,57 @@ func (b *board) setLike(key string) bool {
 	return space == nil || space.Mode != boardpb.Mode_MODE_APPEND
 }
 
-func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
-	b := x.b
-	rec, old := b.storedLease(key), x.LeaseBefore(key)
-	if old != nil {
-		x.s.forgetLease(b, old)
-		b.unindexItem(old)
+// leaseChange is a staged lease on its way through the stages of a commit.
+type leaseChange struct {
+	recentKey
+	was    storedLease
+	old, l *boardpb.Lease
+}
+
+// commitLeases takes many leases through one stage at a time, because all stages together do not fit into the
+// processor's cache for code. Below feature level 5 it keeps the released order, lease by lease.
+func (x *Txn) commitLeases(at uint64) {
+	b, together := x.b, 1
+	if x.AtLevel(Level5) {
+		together = len(x.leaseChanges)
 	}
-	x.countLeaseInDay(key, old, l)
-	x.storeLease(at, key, l)
-	next := b.storedLease(key)
-	if l != nil {
-		l.Key = key // the indexes must not keep the record that it was read from
-		x.s.rememberLease(b, l)
-		b.indexItem(l, next.now)
+	for part := range slices.Chunk(leaseTable.staged(x).list, together) {
+		changes := x.leaseChanges[:len(part)]
+		for i, ch := range part {
+			key := b.keptKey(ch.key)
+			changes[i] = leaseChange{recentKey{key, b.keys.find(key)}, b.storedLease(key), x.LeaseBefore(key), ch.v}
+		}
+		for _, ch := range changes {
+			if ch.old != nil {
+				x.s.forgetLease(b, ch.old)
+				b.unindexItem(ch.old)
+			}
+		}
+		for i, ch := range changes {
+			b.keys.recall(ch.recentKey)
+			x.countLeaseInDay(ch.key, ch.old, ch.l)
+			x.storeLease(at, ch.key, ch.l)
+			changes[i].records = b.keys.find(ch.key)
+		}
+		for _, ch := range changes {
+			if ch.l != nil {
+				ch.l.Key = ch.key // the indexes must not keep the record that it was read from
+				x.s.rememberLease(b, ch.l)
+				b.indexItem(ch.l, ch.records.lease.value().now)
+			}
+		}
+		for _, ch := range changes {
+			b.keys.recall(ch.recentKey)
+			x.followLease(ch.key, ch.was, ch.old, ch.l)
+		}
+		clear(changes)
 	}
+	x.commitTurns(at)
+}
+
+// followLease keeps the links, prices and counts of a lease that has just been stored.
+func (x *Txn) followLease(key string, rec storedLease, old, l *boardpb.Lease) {
+	b, next := x.b, x.b.storedLease(key)
 	b.surplus += surplusOfLease(next, l) - surplusOfLease(rec, old)
 	b.leasesExempt += exemptOfLease(next, l) - exemptOfLease(rec, old)
 	b.followNeeds(key, old, l)

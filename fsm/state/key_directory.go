@@ -57,6 +57,9 @@ func (d *keyDirectory) find(key string) *keyRecords {
 	return d.recent[0].records
 }
 
+// recall spares the next find a lookup that the caller has made before.
+func (d *keyDirectory) recall(found recentKey) { d.recent = [2]recentKey{found} }
+
 // findOrAdd is find for a caller that is about to give the key a value.
 func (d *keyDirectory) findOrAdd(key string) *keyRecords {
 	r := d.find(key)

@@ -1,6 +1,10 @@
 package state
 
-import boardpb "raftboard/fsm/pb"
+import (
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+)
 
 var leaseTable = new(table[storedLease, *boardpb.Lease]) // constant: by key
 
@@ -82,10 +86,10 @@ func (b *board) packedLease(key string) *packed { return b.storedLease(key).now 
 // lease makes a message of the committed lease of a key, or returns nil.
 func (b *board) lease(key string) *boardpb.Lease { return b.packedLease(key).lease() }
 
-// unpackedLeases are the committed leases that the open Txn has read last, as messages from the pool.
+// unpackedLeases are the committed leases that the open Txn has read, as messages from the pool.
 type unpackedLeases struct {
-	recent [4]unpackedLease
-	next   int
+	list   []unpackedLease
+	places [4096]uint8 // in the list, by the digest of the record; they may be out of date
 }
 
 type unpackedLease struct {
@@ -99,15 +103,17 @@ func (x *Txn) LeaseBefore(key string) *boardpb.Lease {
 	if p == nil {
 		return nil
 	}
-	for _, u := range &x.unpacked.recent {
-		if u.from == p {
-			return u.lease
-		}
+	u := &x.unpacked
+	place := &u.places[p.sum[0]%uint64(len(u.places))]
+	if int(*place) < len(u.list) && u.list[*place].from == p {
+		return u.list[*place].lease
 	}
 	l := x.s.leases.next()
-	p.readLease(l)
-	x.unpacked.recent[x.unpacked.next] = unpackedLease{p, l}
-	x.unpacked.next = (x.unpacked.next + 1) % len(x.unpacked.recent)
+	if p.readLease(l); len(u.list) > math.MaxUint8 {
+		clear(u.list)
+		u.list = u.list[:0]
+	}
+	*place, u.list = uint8(len(u.list)), append(u.list, unpackedLease{p, l})
 	return l
 }
 

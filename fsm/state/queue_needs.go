@@ -1,7 +1,6 @@
 package state
 
 import (
-	"slices"
 	"strings"
 
 	"raftboard/fsm/internal/budget"
@@ -129,17 +128,6 @@ func sameUntriedItem(old, l *boardpb.Lease) bool {
 		return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE && len(l.Previous)+len(l.PartialRefs) == 0
 	}
 	return untried(old) && untried(l) && l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
-}
-
-// reserve makes room for many changes at once, which is cheaper than growing step by step.
-func (c *staged[V]) reserve(n int) {
-	if n <= max(stagedList, len(c.list)) {
-		return
-	}
-	c.list, c.find = slices.Grow(c.list, n), make(map[string]int, len(c.list)+n)
-	for i := range c.list {
-		c.find[c.list[i].key] = i
-	}
 }
 
 // Dependents calls each for the items that need l and are neither done nor cancelled. Below feature level 3,

@@ -51,6 +51,9 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 	c.byPattern.meter = b.meter
 	q := &patternQueue{pattern: p, used: c.clock}
 	b.eachMatching(p, func(l *boardpb.Lease) { q.follow(b.sectionOf(l.Key, leaseinfo.Audience(l)), l, +1) })
+	for _, l := range b.taken {
+		q.ready.follow(b.sectionOf(l.Key, leaseinfo.Audience(l)), l, -1)
+	}
 	c.clock += q.counts.Ready / patternQueueCopies // large queues bring the next sweep nearer
 	c.sweep(b)
 	q.used = c.clock

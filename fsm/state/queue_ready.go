@@ -290,7 +290,7 @@ func (x *Txn) Claimable(l *boardpb.Lease, principal string) bool {
 
 // StagedClaimable calls each for the items that this Txn has changed and that a principal may claim.
 func (x *Txn) StagedClaimable(principal string, each func(*boardpb.Lease)) {
-	for _, ch := range leaseTable.staged(x).list {
+	for _, ch := range x.leasesOfStep() {
 		if x.Claimable(ch.v, principal) {
 			each(ch.v)
 		}

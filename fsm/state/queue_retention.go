@@ -53,6 +53,9 @@ func (s *Space) expiry(l *boardpb.Lease, count int) int64 {
 
 // followRetention moves the board's deadline for removing done items. A closed board stays as it is.
 func (s *State) followRetention(b *board) {
+	if b.retentionPutOff {
+		return
+	}
 	var next Deadline
 	b.eachExpiring(func(space *Space, done *stringSet) {
 		oldest, found := done.Min()

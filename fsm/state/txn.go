@@ -24,6 +24,7 @@ type Txn struct {
 	answers []answered
 	events  []*boardpb.Event
 	matched int // so many of them have been compared with the triggers
+	earlier earlierSteps
 
 	unpacked   unpackedLeases
 	source     leasePeek       // see itemOf
@@ -31,6 +32,8 @@ type Txn struct {
 	needs      []*boardpb.Need // and its needs then
 	shortPast  [2]*packed      // room for storeLease
 	doneHeader packed          // the same
+
+	leaseChanges [32]leaseChange // room for commitLeases
 
 	rules    []*ruleIndex  // those that it changed, or counts for
 	turns    []*turnGroup  // the same for groups under fair rules
@@ -59,70 +62,6 @@ type Txn struct {
 	trimmedOnly   map[*boardpb.Lease]bool // leases that were staged for no other reason
 }
 
-// staged is the changes to one table: few nearly always, so a list is searched first.
-type staged[V any] struct {
-	list []stagedChange[V]
-	find map[string]int // filled from stagedList changes on
-}
-
-type stagedChange[V any] struct {
-	key  string
-	v    V
-	drop bool
-}
-
-const (
-	stagedList = 12
-	stagedKept = 2 * MaxEnqueue // changes up to which the map is used again
-)
-
-func (c *staged[V]) lookup(key string) *stagedChange[V] {
-	if len(c.find) > 0 {
-		if last := &c.list[len(c.list)-1]; last.key == key {
-			return last
-		}
-		if i, ok := c.find[key]; ok {
-			return &c.list[i]
-		}
-		return nil
-	}
-	for i := range c.list {
-		if c.list[i].key == key {
-			return &c.list[i]
-		}
-	}
-	return nil
-}
-
-func (c *staged[V]) put(key string, v V, drop bool) {
-	if at := c.lookup(key); at != nil {
-		at.v, at.drop = v, drop
-		return
-	}
-	c.list = append(c.list, stagedChange[V]{key, v, drop})
-	switch {
-	case len(c.find) > 0:
-		c.find[key] = len(c.list) - 1
-	case len(c.list) > stagedList:
-		if c.find == nil {
-			c.find = make(map[string]int, 4*stagedList)
-		}
-		for i := range c.list {
-			c.find[c.list[i].key] = i
-		}
-	}
-}
-
-func (c *staged[V]) reset() {
-	if len(c.list) > stagedKept {
-		c.find = nil
-	} else if len(c.find) > 0 {
-		clear(c.find)
-	}
-	clear(c.list)
-	c.list = c.list[:0]
-}
-
 func lookup[V any](x *Txn, t *plainTable[V], key string) (V, bool) {
 	if at := t.staged(x).lookup(key); at != nil {
 		return at.v, !at.drop
@@ -136,7 +75,8 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 	x := &s.txn
 	x.s, x.b, x.cmd = s, s.boards[boardName], cmd
 	x.Discard()
-	x.unpacked, x.steering, x.settling = unpackedLeases{}, false, false
+	clear(x.unpacked.list)
+	x.unpacked.list, x.steering, x.settling = x.unpacked.list[:0], false, false
 	s.leases.release()
 	s.loops.release()
 	s.usages.release()
@@ -153,6 +93,7 @@ func (x *Txn) Discard() {
 	x.discardRules()
 	x.discardTurns()
 	x.discardGroups()
+	x.discardSteps()
 	x.newLinks.reset()
 	clear(x.answers)
 	x.answers = x.answers[:0]
@@ -481,7 +422,7 @@ func (x *Txn) rate(principal string) *boardpb.NoteRate {
 
 // Emit stages an event: who, when and the number are filled in here.
 func (x *Txn) Emit(ev *boardpb.Event) {
-	ev.Rev, ev.Sub, ev.TMs, ev.WallMs = x.Rev(), uint32(len(x.events)), x.T(), x.Wall()
+	ev.Rev, ev.Sub, ev.TMs, ev.WallMs = x.Rev(), uint32(len(x.events)-x.earlier.events), x.T(), x.Wall()
 	ev.Execution = x.head.execution
 	if c := x.cmd; c != nil {
 		author, loop := x.author()

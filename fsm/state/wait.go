@@ -328,8 +328,8 @@ func (x *Txn) LeaseChanges() []ChangedLease {
 	if waitTable.on(x.b).len() == 0 {
 		return nil // nobody asks
 	}
-	changed := make([]ChangedLease, len(leaseTable.staged(x).list))
-	for i, ch := range leaseTable.staged(x).list {
+	changed := make([]ChangedLease, len(x.leasesOfStep()))
+	for i, ch := range x.leasesOfStep() {
 		changed[i] = ChangedLease{ch.key, ch.v}
 	}
 	return changed

@@ -1,0 +1,111 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// The steps of a work batch may share a Txn. Each runs the usual rules and takes a rev of its own, but the commit then
+// takes all their items through one stage at a time, whose code stays in the processor's cache.
+//
+// Sharing must change no answer and no record. A step cannot see what only the commit of an earlier one would derive
+// or set off, so steps share only while none of that matters. This file is the list of those conditions.
+
+// stepBytes is more than a step adds to a board beside its result.
+const stepBytes = 16 << 10
+
+// earlierSteps is what the steps before the running one have staged.
+type earlierSteps struct{ count, events, leases int }
+
+// leasesOfStep are the leases that the running step, or the Txn's only command, has staged.
+func (x *Txn) leasesOfStep() []stagedChange[*boardpb.Lease] {
+	return leaseTable.staged(x).list[x.earlier.leases:]
+}
+
+// MayShare tells whether a step that is about to run may share this Txn with others. loop is that of its batch.
+func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
+	o, owner := step.GetComplete(), x.Loop(cmp.Or(step.Loop, loop))
+	switch {
+	case x.changed == 0 && !x.commitsOnlyStore(),
+		owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE || len(owner.Untold) > 0,
+		!x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)): // only a commit prices what was staged
+		return false
+	case o == nil: // a claim that joins a batch under a rule looks at the committed leases of its loop
+		return step.GetClaimNext() != nil && (!step.Joins || x.b.budgets == 0)
+	}
+	l, k := x.Lease(o.Key), x.Key(o.Key)
+	return isHeld(l) && l.Generation == o.Generation && leaseTable.staged(x).lookup(o.Key) == nil && l.Dependents == 0 && !hasLineage(l) &&
+		k.Live() && len(k.versions) < x.b.maxHistory() && len(o.Cites)+len(o.Attachments) == 0 && (o.ResultsKey == "" || x.Key(o.ResultsKey) == nil) &&
+		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key))
+}
+
+// commitsOnlyStore tells that nothing on the board goes on with each commit, or looks at each one's events.
+func (x *Txn) commitsOnlyStore() bool {
+	b := x.b
+	return x.AtLevel(Level5) && !x.AnyDue() && !x.Unsettled() && (b.retentionPutOff || !b.schema.Retains()) &&
+		(b.rules.empty() || x.T() >= x.s.cluster.GraceUntilMs) && // during the grace, a grant can make the deadline of a rate due
+		!x.HasTriggers() && b.firingBytes+b.wanted.news.Len()+b.wanted.uneven+b.lineage.ancestry.unused.Len() == 0 &&
+		b.tombs.Len() <= b.maxTombstones() && b.lineage.runs.unused.Len() <= maxUnusedRuns
+}
+
+// anyAwaited tells whether a claim may be waiting for room under one of the rules.
+func (x *Txn) anyAwaited(rules []*ruleIndex) bool {
+	return waitTable.on(x.b).len() > 0 && slices.ContainsFunc(rules, func(r *ruleIndex) bool { return x.awaited(r.pattern) })
+}
+
+// NextStep ends the running step without a commit, and tells whether it could. That step must have done no more than
+// complete one item and grant another, and both steps must have passed MayShare.
+func (x *Txn) NextStep() bool {
+	usual := tableSet(1<<entryTable.position | 1<<leaseTable.position | 1<<loopTable.position | 1<<windowTable.position |
+		1<<usageTable.position | 1<<logTable.position | 1<<ruleTable.position)
+	changes := x.leasesOfStep()
+	if x.changed&^usual != 0 || len(x.turns)+len(x.cited) > 0 || x.anyAwaited(x.rules) || len(x.FinishedRules()) > 0 ||
+		slices.ContainsFunc(changes, func(ch stagedChange[*boardpb.Lease]) bool { return !isHeld(ch.v) && !isDone(ch.v) || hasLineage(ch.v) }) {
+		return false
+	}
+	for _, ch := range changes {
+		if isHeld(ch.v) {
+			ready := x.LeaseBefore(ch.key)
+			x.b.taken = append(x.b.taken, ready)
+			x.b.followQueues(ready, -1)
+		}
+	}
+	x.head.rev = x.PendingRev()
+	x.earlier = earlierSteps{x.earlier.count + 1, len(x.events), x.earlier.leases + len(changes)}
+	return true
+}
+
+// followQueues puts a ready item into its queues, or with sign -1 takes it out, and leaves all counts to the commit.
+func (b *board) followQueues(l *boardpb.Lease, sign int) {
+	in := b.sectionOf(l.Key, leaseinfo.Audience(l))
+	b.queueOf(b.space(l.Key)).follow(in, l, sign)
+	b.patterns.byPattern.matching(l.Key, func(q *patternQueue) { q.ready.follow(in, l, sign) })
+}
+
+func (x *Txn) discardSteps() {
+	for _, l := range x.b.taken {
+		l.Key = x.b.keptKey(l.Key)
+		x.b.followQueues(l, +1)
+	}
+	x.b.taken, x.earlier = x.b.taken[:0], earlierSteps{}
+}
+
+// PutOffRetention runs some steps of a batch, and lets the done items that they push out become due only afterwards,
+// so that one commit removes them all. A board that may need their room removes them after each step.
+func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
+	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && !s.RetentionDue(name) {
+		need := 0
+		for _, step := range steps {
+			need += stepBytes + len(step.GetComplete().GetResult())
+		}
+		b.retentionPutOff = s.BeginTxn(name, nil).HasRoom(uint64(need))
+		defer func() {
+			b.retentionPutOff = false
+			s.followRetention(b)
+		}()
+	}
+	run()
+}

@@ -1,0 +1,71 @@
+package state
+
+import "slices"
+
+// staged is the changes to one table: few nearly always, so a list is searched first.
+type staged[V any] struct {
+	list []stagedChange[V]
+	find map[string]int // places from 1 on, filled from stagedList changes on
+
+	lastKey   string // what find was asked for last: an operation asks many times
+	lastPlace int
+}
+
+type stagedChange[V any] struct {
+	key  string
+	v    V
+	drop bool
+}
+
+const (
+	stagedList = 12
+	stagedKept = 2 * MaxEnqueue // changes up to which the map is used again
+)
+
+func (c *staged[V]) lookup(key string) *stagedChange[V] {
+	if len(c.list) > stagedList {
+		if key != c.lastKey {
+			c.lastKey, c.lastPlace = key, c.find[key]
+		}
+		if c.lastPlace == 0 {
+			return nil
+		}
+		return &c.list[c.lastPlace-1]
+	}
+	for i := len(c.list) - 1; i >= 0; i-- {
+		if c.list[i].key == key {
+			return &c.list[i]
+		}
+	}
+	return nil
+}
+
+func (c *staged[V]) put(key string, v V, drop bool) {
+	if at := c.lookup(key); at != nil {
+		at.v, at.drop = v, drop
+		return
+	}
+	if c.list = append(c.list, stagedChange[V]{key, v, drop}); len(c.list) <= stagedList {
+		return
+	}
+	if c.find == nil {
+		c.find = make(map[string]int, cap(c.list))
+	}
+	for i := len(c.find); i < len(c.list); i++ {
+		c.find[c.list[i].key] = i + 1
+	}
+	c.lastKey, c.lastPlace = key, len(c.list)
+}
+
+// reserve makes room for n more changes at once.
+func (c *staged[V]) reserve(n int) { c.list = slices.Grow(c.list, n) }
+
+func (c *staged[V]) reset() {
+	if len(c.list) > stagedKept {
+		*c = staged[V]{}
+		return
+	}
+	clear(c.find)
+	clear(c.list)
+	c.list, c.lastKey = c.list[:0], ""
+}
