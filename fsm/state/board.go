@@ -239,7 +239,9 @@ func (b *board) count(key string, change func(c *boardpb.NamespaceCounts)) {
 // space is the namespace of a key, or nil.
 func (b *board) space(key string) *Space {
 	if b.last.key != key || key == "" {
-		b.last.key, b.last.space = key, b.schema.Find(key)
+		if b.last.key = key; b.last.space == nil || IsLock(key) || !b.last.space.Pattern.Match(key) { // namespaces do not overlap
+			b.last.space = b.schema.Find(key)
+		}
 	}
 	return b.last.space
 }

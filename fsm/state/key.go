@@ -54,6 +54,7 @@ func segmentByte(c byte) bool {
 type Pattern struct {
 	text     string
 	segments []string
+	stem     int // where its only stars begin, if they end it; otherwise 0
 }
 
 // ParsePattern returns a pattern, or what is wrong with it.
@@ -79,13 +80,24 @@ func ParsePattern(text string) (Pattern, string) {
 			return Pattern{}, fmt.Sprintf("segment %d %s", i+1, why)
 		}
 	}
-	return Pattern{text: text, segments: segments}, ""
+	p := Pattern{text: text, segments: segments}
+	if stem := len(p.Prefix()); text[stem:] == "*" || text[stem:] == "**" && segments[len(segments)-1] == "**" {
+		p.stem = stem
+	}
+	return p, ""
 }
 
 func (p Pattern) String() string { return p.text }
 
 // Match tells whether the pattern matches the key.
 func (p Pattern) Match(key string) bool {
+	if p.stem > 0 { // nearly all patterns
+		rest, found := strings.CutPrefix(key, p.text[:p.stem])
+		if len(p.text)-p.stem == len("**") {
+			return found && rest != ""
+		}
+		return found && strings.IndexByte(rest, '/') < 0
+	}
 	for i, glob := range p.segments {
 		if glob == "**" {
 			return key != ""
