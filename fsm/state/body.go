@@ -235,10 +235,11 @@ func (e *encoder) claimNext(o *boardpb.ClaimNext) {
 
 func (e *encoder) textField(n uint64, v string) {
 	if v != "" {
-		e.u64(n)
-		e.str(v)
+		e.numberedText(n, v)
 	}
 }
+
+func (e *encoder) numberedText(n uint64, v string) { e.b = e.b.u64(n).str(v) }
 
 func (e *encoder) bytesField(n uint64, v []byte) {
 	if len(v) > 0 {
@@ -247,19 +248,8 @@ func (e *encoder) bytesField(n uint64, v []byte) {
 	}
 }
 
-func (e *encoder) numberField(n, v uint64) {
-	if v != 0 {
-		e.u64(n)
-		e.u64(v)
-	}
-}
-
-func (e *encoder) signedField(n uint64, v int64) {
-	if v != 0 {
-		e.u64(n)
-		e.i64(v)
-	}
-}
+func (e *encoder) numberField(n, v uint64)       { e.added(n, v) }
+func (e *encoder) signedField(n uint64, v int64) { e.added(n, uint64(v<<1^v>>63)) }
 
 func (e *encoder) optionalField(n uint64, v *int64) {
 	if v != nil {
@@ -270,8 +260,7 @@ func (e *encoder) optionalField(n uint64, v *int64) {
 
 func (e *encoder) flagField(n uint64, v bool) {
 	if v {
-		e.u64(n)
-		e.flag(v)
+		e.pair(n, 1)
 	}
 }
 

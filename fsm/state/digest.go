@@ -11,24 +11,10 @@ func (e *encoder) entry(board string, v *boardpb.Entry) Sum {
 
 func (e *encoder) writeEntry(board string, v *boardpb.Entry) {
 	e.start('E', board)
-	e.str(v.Key)
-	e.u64(v.Version)
-	e.bytes(v.Value)
-	e.flag(v.Deleted)
-	e.str(v.Author)
-	e.str(v.ActingFor)
-	e.str(v.Loop)
-	e.i64(v.TMs)
-	e.i64(v.WallMs)
-	e.u64(v.Rev)
-	e.str(v.Source)
-	e.u64(v.Generation)
-	e.flag(v.Late)
+	e.b = e.b.str(v.Key).u64(v.Version).bytes(v.Value).flag(v.Deleted).str(v.Author).str(v.ActingFor).str(v.Loop).i64(v.TMs).
+		i64(v.WallMs).u64(v.Rev).str(v.Source).u64(v.Generation).flag(v.Late)
 	e.ref(v.ForClaim)
-	e.strs(v.Cites)
-	e.str(v.Summary)
-	e.flag(v.First)
-	e.str(v.Execution)
+	e.b = e.b.strs(v.Cites).str(v.Summary).flag(v.First).str(v.Execution)
 	if v.Appended {
 		e.added(19, 1)
 	}
@@ -71,42 +57,14 @@ func (e *encoder) writeLeaseFields(v *boardpb.Lease) {
 }
 
 func (e *encoder) writeLeaseHead(v *boardpb.Lease) {
-	e.str(v.Key)
-	e.u64(uint64(v.State))
-	e.u64(v.Generation)
-	e.str(v.Owner)
-	e.str(v.Loop)
-	e.i64(v.AcquiredTMs)
-	e.i64(v.AcquiredWallMs)
-	e.i64(v.HeartbeatTMs)
-	e.i64(v.ExpiresTMs)
-	e.i64(v.DurationMs)
-	e.u64(v.GrantSeq)
-	e.flag(v.LetGo)
-	e.u64(uint64(v.Attempts))
-	e.i64(v.FreeTMs)
-	e.u64(uint64(v.EndedBy))
-	e.str(v.Reason)
-	e.str(v.ResultRef)
-	e.flag(v.Posted)
-	e.u64(v.QueuePos)
-	e.u64(uint64(len(v.Previous)))
+	e.b = e.b.str(v.Key).u64(uint64(v.State)).u64(v.Generation).str(v.Owner).str(v.Loop).i64(v.AcquiredTMs).i64(v.AcquiredWallMs).
+		i64(v.HeartbeatTMs).i64(v.ExpiresTMs).i64(v.DurationMs).u64(v.GrantSeq).flag(v.LetGo).u64(uint64(v.Attempts)).i64(v.FreeTMs).
+		u64(uint64(v.EndedBy)).str(v.Reason).str(v.ResultRef).flag(v.Posted).u64(v.QueuePos).u64(uint64(len(v.Previous)))
 	for _, p := range v.Previous {
-		e.str(p.Owner)
-		e.str(p.Loop)
-		e.u64(p.Generation)
-		e.u64(uint64(p.EndedBy))
-		e.str(p.Reason)
-		e.strs(p.PartialRefs)
-		e.i64(p.EndedTMs)
-		e.i64(p.EndedWallMs)
+		e.b = e.b.str(p.Owner).str(p.Loop).u64(p.Generation).u64(uint64(p.EndedBy)).str(p.Reason).strs(p.PartialRefs).i64(p.EndedTMs).
+			i64(p.EndedWallMs)
 	}
-	e.strs(v.PartialRefs)
-	e.i64(v.EndedTMs)
-	e.i64(v.EndedWallMs)
-	e.u64(v.Rev)
-	e.flag(v.First)
-	e.str(v.Execution)
+	e.b = e.b.strs(v.PartialRefs).i64(v.EndedTMs).i64(v.EndedWallMs).u64(v.Rev).flag(v.First).str(v.Execution)
 	e.added(27, v.PostedVersion)
 	e.added(28, v.PostedPos)
 	if v.Priority != nil {
@@ -183,25 +141,9 @@ func (e *encoder) writeSteering(v *boardpb.Lease) {
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 	e.start('O', board)
-	e.str(v.Id)
-	e.str(v.Principal)
-	e.str(v.Nonce)
-	e.str(v.Parent)
-	e.str(v.Label)
-	e.i64(v.TtlMs)
-	e.i64(v.OpenedTMs)
-	e.i64(v.OpenedWallMs)
-	e.i64(v.LastTMs)
-	e.i64(v.CheckTMs)
-	e.i64(v.RenewedTMs)
-	e.u64(v.RenewedFloor)
-	e.u64(v.Floor)
-	e.u64(uint64(v.State))
-	e.i64(v.EndedTMs)
-	e.i64(v.EndedWallMs)
-	e.str(v.EndedWhy)
-	e.u64(uint64(v.Holds))
-	e.u64(uint64(len(v.Untold)))
+	e.b = e.b.str(v.Id).str(v.Principal).str(v.Nonce).str(v.Parent).str(v.Label).i64(v.TtlMs).i64(v.OpenedTMs).i64(v.OpenedWallMs).
+		i64(v.LastTMs).i64(v.CheckTMs).i64(v.RenewedTMs).u64(v.RenewedFloor).u64(v.Floor).u64(uint64(v.State)).i64(v.EndedTMs).
+		i64(v.EndedWallMs).str(v.EndedWhy).u64(uint64(v.Holds)).u64(uint64(len(v.Untold)))
 	for _, u := range v.Untold {
 		e.str(u.Key)
 		e.u64(u.Generation)
@@ -255,53 +197,20 @@ func (e *encoder) answer(board, loop string, seq uint64, v *boardpb.Kept) Sum {
 }
 
 func (e *encoder) keptBehindID(v *boardpb.Kept) Sum {
-	e.bytes(v.BodyHash)
-	e.u64(uint64(v.Outcome))
-	e.u64(uint64(v.Code))
-	e.u64(v.Rev)
-	e.str(v.Key)
-	e.u64(v.Version)
-	e.u64(v.Generation)
+	e.b = e.b.bytes(v.BodyHash).u64(uint64(v.Outcome)).u64(uint64(v.Code)).u64(v.Rev).str(v.Key).u64(v.Version).u64(v.Generation)
 	e.u64s(v.Numbers)
-	e.str(v.Who)
-	e.u64(v.Number)
-	e.i64(v.ExpiresTMs)
-	e.u64(uint64(v.Flags))
-	e.i64(v.KeptTMs)
-	e.str(v.Field)
-	e.u64(v.Got)
-	e.u64(uint64(v.Failed))
+	e.b = e.b.str(v.Who).u64(v.Number).i64(v.ExpiresTMs).u64(uint64(v.Flags)).i64(v.KeptTMs).str(v.Field).u64(v.Got).
+		u64(uint64(v.Failed))
 	e.bytesField(19, v.Steps)
 	return e.sum()
 }
 
 func (e *encoder) event(board string, v *boardpb.Event) Sum {
 	e.start('V', board)
-	e.u64(v.Rev)
-	e.u64(uint64(v.Sub))
-	e.i64(v.TMs)
-	e.i64(v.WallMs)
-	e.u64(uint64(v.Kind))
-	e.str(v.Author)
-	e.str(v.ActingFor)
-	e.str(v.Loop)
-	e.u64(v.Seq)
-	e.str(v.IdempotencyKey)
-	e.u64(uint64(v.Surface))
-	e.str(v.Key)
-	e.u64(v.Version)
-	e.u64(v.PriorVersion)
-	e.u64(v.Generation)
-	e.str(v.Reason)
-	e.str(v.CallId)
-	e.str(v.Label)
-	e.str(v.To)
-	e.str(v.Holder)
-	e.u64(v.PriorGeneration)
-	e.u64(uint64(v.Cause))
-	e.u64(v.OldestRev)
-	e.u64(uint64(v.Code))
-	e.str(v.Execution)
+	e.b = e.b.u64(v.Rev).u64(uint64(v.Sub)).i64(v.TMs).i64(v.WallMs).u64(uint64(v.Kind)).str(v.Author).str(v.ActingFor).str(v.Loop).
+		u64(v.Seq).str(v.IdempotencyKey).u64(uint64(v.Surface)).str(v.Key).u64(v.Version).u64(v.PriorVersion).u64(v.Generation).str(v.Reason).
+		str(v.CallId).str(v.Label).str(v.To).str(v.Holder).u64(v.PriorGeneration).u64(uint64(v.Cause)).u64(v.OldestRev).u64(uint64(v.Code)).
+		str(v.Execution)
 	if v.Nested { // what was stored before there were files keeps its digest
 		e.flag(true)
 	}

@@ -27,51 +27,57 @@ func (s Sum) Bytes() [16]byte {
 // of its number, integers as varints and texts with their length: the golden vectors
 // in the tests pin it.
 type encoder struct {
-	b      []byte
+	b      encoding
 	header int // how much of b is the kind and the board
 	meter  *meter
 }
 
 func (e *encoder) start(kind byte, board string) {
-	e.b = append(e.b[:0], kind)
-	e.str(board)
+	e.b = append(e.b[:0], kind).str(board)
 	e.header = len(e.b)
 }
 
-// u64, str, strs and flag are not inlined: with a copy for each field, one record's code fills much of
-// the processor's instruction cache.
+// encoding is the bytes of a record so far. The frequent records chain its methods, which are inlined and keep it in registers.
+type encoding []byte
+
+func (b encoding) u64(v uint64) encoding   { return binary.AppendUvarint(b, v) }
+func (b encoding) i64(v int64) encoding    { return b.u64(uint64(v<<1 ^ v>>63)) }
+func (b encoding) bytes(s []byte) encoding { return append(b.u64(uint64(len(s))), s...) }
+
+func (b encoding) str(s string) encoding {
+	if s == "" {
+		return append(b, 0)
+	}
+	return append(b.u64(uint64(len(s))), s...)
+}
+
+func (b encoding) strs(ss []string) encoding {
+	b = b.u64(uint64(len(ss)))
+	for _, s := range ss {
+		b = b.str(s)
+	}
+	return b
+}
+
+func (b encoding) flag(v bool) encoding {
+	if v {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
+
+func (e *encoder) i64(v int64)      { e.u64(uint64(v<<1 ^ v>>63)) }
+func (e *encoder) bytes(s []byte)   { e.b = e.b.bytes(s) }
+func (e *encoder) strs(ss []string) { e.b = e.b.strs(ss) }
+func (e *encoder) flag(v bool)      { e.b = e.b.flag(v) }
+
+// All other records call u64 and str, because a copy of their code for each field would crowd the processor's cache.
 //
 //go:noinline
-func (e *encoder) u64(v uint64) {
-	for ; v >= 0x80; v >>= 7 { // appending in place stores no pointer, as binary.AppendUvarint would
-		e.b = append(e.b, byte(v)|0x80)
-	}
-	e.b = append(e.b, byte(v))
-}
-
-func (e *encoder) i64(v int64) { e.u64(uint64(v<<1 ^ v>>63)) }
+func (e *encoder) u64(v uint64) { e.b = e.b.u64(v) }
 
 //go:noinline
-func (e *encoder) str(s string) {
-	if len(s) < 0x80 {
-		e.b = append(e.b, byte(len(s)))
-	} else {
-		e.u64(uint64(len(s)))
-	}
-	if s != "" {
-		e.b = append(e.b, s...)
-	}
-}
-
-func (e *encoder) bytes(s []byte) { e.u64(uint64(len(s))); e.b = append(e.b, s...) }
-
-//go:noinline
-func (e *encoder) strs(ss []string) {
-	e.u64(uint64(len(ss)))
-	for _, s := range ss {
-		e.str(s)
-	}
-}
+func (e *encoder) str(s string) { e.b = e.b.str(s) }
 
 func (e *encoder) u64s(vs []uint64) {
 	e.u64(uint64(len(vs)))
@@ -80,28 +86,21 @@ func (e *encoder) u64s(vs []uint64) {
 	}
 }
 
-//go:noinline
-func (e *encoder) flag(v bool) {
-	if v {
-		e.b = append(e.b, 1)
-	} else {
-		e.b = append(e.b, 0)
-	}
-}
-
 // added writes a field that came after feature level 1, at the end of its record. It writes
 // nothing for zero, so records of level 1 keep their digests.
 func (e *encoder) added(field, v uint64) {
 	if v != 0 {
-		e.u64(field)
-		e.u64(v)
+		e.pair(field, v)
 	}
 }
 
+// pair is apart so that the test for zero is inlined.
+//
+//go:noinline
+func (e *encoder) pair(field, v uint64) { e.b = e.b.u64(field).u64(v) }
+
 func (e *encoder) ref(r *boardpb.LeaseRef) {
-	e.flag(r != nil)
-	e.str(r.GetKey())
-	e.u64(r.GetGeneration())
+	e.b = e.b.flag(r != nil).str(r.GetKey()).u64(r.GetGeneration())
 }
 
 func (e *encoder) sum() Sum {

@@ -26,7 +26,7 @@ func (r *reader) fail()      { r.failed, r.at = true, len(r.b) }
 func (r *reader) more() bool { return r.at < len(r.b) }
 
 func (r *reader) u64() (v uint64) {
-	for i, shift := r.at, 0; i < len(r.b) && i < r.at+binary.MaxVarintLen64; i, shift = i+1, shift+7 {
+	for i, shift := r.at, 0; uint(i) < uint(len(r.b)) && shift < 7*binary.MaxVarintLen64; i, shift = i+1, shift+7 {
 		if v |= uint64(r.b[i]&0x7f) << (shift & 63); r.b[i] < 0x80 {
 			r.at = i + 1
 			return v
