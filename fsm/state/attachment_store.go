@@ -158,7 +158,7 @@ func (b *Board) StoredBytes() uint64 {
 // HoldsItem tells whether a principal holds an item of a board. It is linear in the leases that are held there.
 func (s *State) HoldsItem(board, principal string) (holds bool) {
 	if b := s.boards[board]; b != nil {
-		b.holdings.Scan(func(h holding) bool {
+		s.holdingsOf(b).Scan(func(h holding) bool {
 			loop, _ := loopTable.on(b).get(h.loop)
 			holds = loop.GetPrincipal() == principal && b.lease(h.key).GetPosted()
 			return !holds

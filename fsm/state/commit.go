@@ -144,7 +144,7 @@ func (x *Txn) commitLeases(at uint64) {
 		}
 		for _, ch := range changes {
 			if ch.old != nil {
-				x.s.forgetLease(b, ch.old)
+				x.s.forgetStored(b, ch.old, ch.was.now)
 				b.unindexItem(ch.old)
 			}
 		}
@@ -157,8 +157,9 @@ func (x *Txn) commitLeases(at uint64) {
 		for _, ch := range changes {
 			if ch.l != nil {
 				ch.l.Key = ch.key // the indexes must not keep the record that it was read from
-				x.s.rememberLease(b, ch.l)
-				b.indexItem(ch.l, ch.records.lease.value().now)
+				stored := ch.records.lease.value().now
+				x.s.rememberLater(b, ch.l, stored)
+				b.indexItem(ch.l, stored)
 			}
 		}
 		for _, ch := range changes {
@@ -193,44 +194,6 @@ func (x *Txn) followLease(key string, rec storedLease, old, l *boardpb.Lease) {
 			countLease(c, old, -1)
 			countLease(c, l, +1)
 		})
-	}
-}
-
-// leaseDeadline is when a lease record is looked at without being asked for.
-func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
-	switch {
-	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
-		return Deadline{min(l.ExpiresTMs, TimeLimitEnd(l)), b.name, DeadlineLease, l.Key}, true
-	case l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.FreeTMs > 0:
-		return Deadline{l.FreeTMs, b.name, DeadlineDelay, l.Key}, true
-	}
-	return Deadline{}, false
-}
-
-func (s *State) rememberLease(b *board, l *boardpb.Lease) {
-	s.meter.spend(leaseWork)
-	if d, ok := leaseDeadline(b, l); ok {
-		s.deadlines.Set(d)
-		b.due.Set(d)
-		if d.Kind == DeadlineDelay {
-			s.delays.Set(d)
-		}
-	}
-	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-		b.holdings.Set(holdingOf(l))
-	}
-}
-
-func (s *State) forgetLease(b *board, l *boardpb.Lease) {
-	if d, ok := leaseDeadline(b, l); ok {
-		s.deadlines.Delete(d)
-		b.due.Delete(d)
-		if d.Kind == DeadlineDelay {
-			s.delays.Delete(d)
-		}
-	}
-	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-		b.holdings.Delete(holdingOf(l))
 	}
 }
 

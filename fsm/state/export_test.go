@@ -13,6 +13,7 @@ import (
 // a state that was restored must have derived the same.
 func (s *State) Derived() []string {
 	var out []string
+	s.sortGrants()
 	s.deadlines.Scan(func(d Deadline) bool {
 		out = append(out, fmt.Sprintf("deadline %v", d))
 		return true

@@ -56,7 +56,7 @@ func (s *State) EndJob(r *boardpb.Result) {
 	jobTable.put(x, jobKey, nil, true)
 	x.Commit()
 	s.served = append(s.served, Served{ClusterBoard, WaitID(Principal(c.Actor), "", 0, c.IdempotencyKey), r})
-	if o := c.GetBoardSet(); o != nil && s.boards[o.Name].active.Len()+s.boards[o.Name].holdings.Len() > 0 {
+	if o := c.GetBoardSet(); o != nil && s.boards[o.Name].active.Len()+s.holdingsOf(s.boards[o.Name]).Len() > 0 {
 		// Nobody could renew while the board was paused.
 		s.SetCluster(func(c *boardpb.ClusterRecord) {
 			c.GraceUntilMs = max(c.GraceUntilMs, c.TMs+min(c.GraceMs, PauseGraceMs))
@@ -70,6 +70,7 @@ func (s *State) pauseInput(paused bool) {
 	case *boardpb.Command_BoardRestore:
 		s.deadlines.pause(ClusterBoard, paused)
 	case *boardpb.Command_BoardSet:
+		s.sortGrants() // a copy of the board takes its place
 		s.deadlines.pause(o.BoardSet.Name, paused)
 		s.delays.pause(o.BoardSet.Name, paused)
 		s.usedUpRates.pause(o.BoardSet.Name, paused)

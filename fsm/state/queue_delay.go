@@ -46,6 +46,7 @@ func (x *Txn) DueItems(each func(Deadline) bool) {
 		more = more && (d.Board != x.b.name || d.Kind == DeadlineWait || d.Kind == DeadlineRate || each(d))
 		return more
 	}
+	x.s.sortDueGrants()
 	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && visit(d) })
 	x.s.delaysInGrace(visit)
 }

@@ -21,6 +21,7 @@ type State struct {
 	memory        uint64 // what all boards count against the budget
 	exempt        uint64 // the part of that which is exempt from the reserve
 	deadlines     *schedule
+	grants        newGrants
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
 	usedUpRates   *schedule  // and those of the last kind that hold claims back
 	digests       []digestAt // of the last entries, oldest first; Views share the array
@@ -77,6 +78,7 @@ func newState(g *garbage, m *meter) *State {
 		cluster:     &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
 		boards:      map[string]*board{},
 		deadlines:   newSchedule(),
+		grants:      newGrants{boards: map[*packed]*board{}},
 		delays:      newSchedule(),
 		usedUpRates: newSchedule(),
 		unsettled:   map[string]bool{},
@@ -225,6 +227,7 @@ func (s *State) CreateBoard(name, incarnation string, settings *boardpb.BoardSet
 // DropBoard removes a board completely.
 func (s *State) DropBoard(name string) {
 	s.Digest() // counts every stale head, this board's too
+	s.sortGrants()
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
 	s.memory, s.exempt = s.memory-b.memory, s.exempt-b.exempt
@@ -318,6 +321,7 @@ func when(c *boardpb.ClusterRecord, e int64) int64 { return max(e, min(c.GraceUn
 
 // AnyDue tells whether a deadline has passed, of whatever board.
 func (s *State) AnyDue() bool {
+	s.sortDueGrants()
 	due := s.Passed(s.deadlines.floor) // nearly always false, and cheaper than Min
 	if due {
 		d, any := s.deadlines.Min()
@@ -329,6 +333,7 @@ func (s *State) AnyDue() bool {
 
 // Due lists up to limit deadlines that have come, in their order.
 func (s *State) Due(limit int) []Deadline {
+	s.sortDueGrants()
 	due := s.dueOf(s.deadlines.Scan, limit)
 	s.delaysInGrace(func(d Deadline) bool {
 		if len(due) < limit && !s.waitsToSettle(d) {
@@ -341,6 +346,7 @@ func (s *State) Due(limit int) []Deadline {
 
 // DueLeases lists up to limit leases and delays of one board whose deadline has come.
 func (s *State) DueLeases(board string, limit int) []Deadline {
+	s.sortDueGrants()
 	return s.dueOf(s.boards[board].due.Scan, limit)
 }
 

@@ -71,7 +71,7 @@ func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
 // HeldItems lists up to limit posted items that a loop held before this Txn.
 func (x *Txn) HeldItems(loop string, limit int) (keys []string) {
 	var peek leasePeek
-	x.b.holdings.Ascend(holding{loop: loop}, func(h holding) bool {
+	x.s.holdingsOf(x.b).Ascend(holding{loop: loop}, func(h holding) bool {
 		if h.loop == loop && !IsLock(h.key) && peek.of(x.b.packedLease(h.key)).Posted {
 			keys = append(keys, h.key)
 		}

@@ -335,7 +335,7 @@ func (x *Txn) LoopByNonce(principal, nonce string) *boardpb.Loop {
 // due asks only for those whose own expiry has passed. What this Txn staged does not show.
 func (x *Txn) Holdings(loop string, limit int, due bool) []string {
 	var keys []string
-	x.b.holdings.Ascend(holding{loop: loop}, func(h holding) bool {
+	x.s.holdingsOf(x.b).Ascend(holding{loop: loop}, func(h holding) bool {
 		if h.loop != loop || len(keys) == limit || due && !x.Passed(int64(h.expires)) {
 			return false
 		}

@@ -58,9 +58,12 @@ func (s *State) Publish(last *View) *View {
 	}
 	clear(s.touched)
 	v.boards = s.shown.Copy()
+	v.overdue = s.AnyDue()
 	if d, ok := s.deadlines.Min(); ok {
 		v.next, v.pending = d.T, true
-		v.overdue = s.AnyDue()
+	}
+	if len(s.grants.boards) > 0 && (!v.pending || s.grants.floor < v.next) {
+		v.next, v.pending = s.grants.floor, true
 	}
 	if d, ok := s.usedUpRates.Min(); ok {
 		v.rateDeadline = d.T

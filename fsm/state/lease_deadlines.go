@@ -1,0 +1,98 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+// leaseDeadline is when a lease record is looked at without being asked for.
+func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
+	switch {
+	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
+		return Deadline{min(l.ExpiresTMs, TimeLimitEnd(l)), b.name, DeadlineLease, l.Key}, true
+	case l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.FreeTMs > 0:
+		return Deadline{l.FreeTMs, b.name, DeadlineDelay, l.Key}, true
+	}
+	return Deadline{}, false
+}
+
+func (s *State) rememberLease(b *board, l *boardpb.Lease) {
+	s.meter.spend(leaseWork)
+	if d, ok := leaseDeadline(b, l); ok {
+		s.deadlines.Set(d)
+		b.due.Set(d)
+		if d.Kind == DeadlineDelay {
+			s.delays.Set(d)
+		}
+	}
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
+		b.holdings.Set(holdingOf(l))
+	}
+}
+
+func (s *State) forgetLease(b *board, l *boardpb.Lease) {
+	if d, ok := leaseDeadline(b, l); ok {
+		s.deadlines.Delete(d)
+		b.due.Delete(d)
+		if d.Kind == DeadlineDelay {
+			s.delays.Delete(d)
+		}
+	}
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
+		b.holdings.Delete(holdingOf(l))
+	}
+}
+
+// newGrants are the held leases that rememberLease has yet to enter into its three orders. On a busy board most leases
+// end before anybody reads those, so whoever reads them calls sortGrants first.
+type newGrants struct {
+	boards map[*packed]*board
+	floor  int64 // no deadline of theirs is earlier
+}
+
+// maxNewGrants keeps sortGrants within a few milliseconds.
+const maxNewGrants = 2048
+
+// rememberLater is rememberLease for a commit.
+func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
+	if !isHeld(l) || s.isScratch {
+		s.rememberLease(b, l)
+		return
+	}
+	g := &s.grants
+	if d, _ := leaseDeadline(b, l); len(g.boards) == 0 || d.T < g.floor {
+		g.floor = d.T
+	}
+	if g.boards[stored] = b; len(g.boards) == maxNewGrants {
+		s.sortGrants()
+	}
+}
+
+// forgetStored undoes rememberLater.
+func (s *State) forgetStored(b *board, l *boardpb.Lease, stored *packed) {
+	if isHeld(l) && s.grants.boards[stored] != nil {
+		delete(s.grants.boards, stored)
+	} else {
+		s.forgetLease(b, l)
+	}
+}
+
+func (s *State) sortGrants() {
+	var l boardpb.Lease
+	for stored, b := range s.grants.boards { // the orders come out the same in any sequence
+		stored.readLease(&l)
+		l.Key = b.keptKey(l.Key)
+		s.rememberLease(b, &l)
+	}
+	clear(s.grants.boards)
+}
+
+// sortDueGrants is enough for a reader of the deadlines that have passed.
+func (s *State) sortDueGrants() {
+	if len(s.grants.boards) > 0 && s.Passed(s.grants.floor) {
+		s.sortGrants()
+	}
+}
+
+// holdingsOf are the held leases of a board by loop.
+func (s *State) holdingsOf(b *board) *holdingList {
+	s.sortGrants()
+	return &b.holdings
+}
