@@ -141,6 +141,8 @@ func (listFinder) byArm(arm any) (*descriptor, any) {
 		return noOp, (*boardpb.TxnOp)(nil)
 	case *boardpb.Command_Set:
 		return setOp, o.Set
+	case *boardpb.TxnOp_Set:
+		return setOp, o.Set
 	case *boardpb.Command_Append:
 		return appendOp, o.Append
 	case *boardpb.Command_Claim:

@@ -176,17 +176,21 @@ func (x *Txn) followLease(key string, rec storedLease, old, l *boardpb.Lease) {
 	b, next := x.b, x.b.storedLease(key)
 	b.surplus += surplusOfLease(next, l) - surplusOfLease(rec, old)
 	b.leasesExempt += exemptOfLease(next, l) - exemptOfLease(rec, old)
-	b.followNeeds(key, old, l)
-	b.followDoneAfter(key, old, l)
-	b.followLineage(key, old, l)
+	if hasLineage(old) || hasLineage(l) {
+		b.followNeeds(key, old, l)
+		b.followDoneAfter(key, old, l)
+		b.followLineage(key, old, l)
+		b.followAfter(key, activeAfter(old), activeAfter(l))
+	}
 	b.followSentBack(key, old.GetRetried(), l.GetRetried())
 	if IsPathLock(key) {
 		x.s.lockChanged(b, key, old, l)
 	}
-	b.followAfter(key, activeAfter(old), activeAfter(l))
-	if !sameUntriedItem(old, l) { // one commit may unblock thousands, and these two look up each key
-		b.followNames(key, old, l)
-		b.followTomb(key, b.key(key), rec.now)
+	if !sameUntriedItem(old, l) { // one commit may unblock thousands, and this reads each key
+		k := b.key(key)
+		if b.followNames(key, k, old, l); !k.Live() {
+			b.followTomb(key, k, rec.now)
+		}
 	}
 	x.account(rec.sum(), next.sum())
 	if old.Status() != l.Status() || old.GetAssignee() != l.GetAssignee() {

@@ -48,7 +48,7 @@ func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 }
 
 func (b *board) isNamed(key string, k *Key, i int, lease leaseSource) bool {
-	return leaseTable.on(b).len() > 0 && isNamed(k, key, k.versions[i].Version, k.versions[i].writtenFor(), lease)
+	return leaseTable.on(b).len() > 0 && isNamed(k, key, k.versions[i].Version, k.versions[i].writtenFor, lease)
 }
 
 // refile moves a replaced version to the order that it now belongs to, if it is in the other one.
@@ -63,9 +63,9 @@ func (b *board) refile(key string, k *Key, i int, lease leaseSource) {
 }
 
 // followNames refiles the versions that an item has begun or ceased to name.
-func (b *board) followNames(item string, old, l *boardpb.Lease) {
-	changedNames(item, b.key(item), old, l, func(key string, version uint64) {
-		if k := b.key(key); k.Retains(version) && version < k.NewestVersion() {
+func (b *board) followNames(item string, own *Key, old, l *boardpb.Lease) {
+	changedNames(item, own, old, l, func(key string, version uint64) {
+		if k := b.key(key); version < k.NewestVersion() && k.Retains(version) {
 			b.refile(key, k, k.Find(version), b.lease)
 		}
 	})

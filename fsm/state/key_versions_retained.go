@@ -62,7 +62,7 @@ func splitRef(ref string) (key string, version uint64) {
 
 // isNamed tells whether an item names a version of k. Only two can: the item under the same key, and the
 // one that the version was written for. Whoever deletes a key gives up what it held.
-func isNamed(k *Key, key string, version uint64, writtenFor string, lease func(key string) *boardpb.Lease) bool {
+func isNamed(k *Key, key string, version uint64, writtenFor func() string, lease func(key string) *boardpb.Lease) bool {
 	// A restored input may have the number of a dropped tombstone, which a node that loaded a snapshot does not know.
 	if k == nil || version < k.deleted() {
 		return false
@@ -71,9 +71,11 @@ func isNamed(k *Key, key string, version uint64, writtenFor string, lease func(k
 		refKey, refVersion := splitRef(ref)
 		return refVersion == version && refKey == key
 	}
-	own := lease(key)
-	return PostedVersion(own, k) == version || slices.ContainsFunc(namedRefs(own, new([1]string)), same) ||
-		writtenFor != "" && writtenFor != key && slices.ContainsFunc(namedRefs(lease(writtenFor), new([1]string)), same)
+	if own := lease(key); PostedVersion(own, k) == version || slices.ContainsFunc(namedRefs(own, new([1]string)), same) {
+		return true
+	}
+	item := writtenFor()
+	return item != "" && item != key && slices.ContainsFunc(namedRefs(lease(item), new([1]string)), same)
 }
 
 // changedNames calls each for the versions that only one of two states of an item names. k is the item's key.
@@ -97,7 +99,7 @@ func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key strin
 
 // IsNamed tells whether the board has to keep a version because an item names it.
 func (x *Txn) IsNamed(e *boardpb.Entry) bool {
-	return x.AtLevel(Level3) && isNamed(x.Key(e.Key), e.Key, e.Version, e.ForClaim.GetKey(), x.Lease)
+	return x.AtLevel(Level3) && isNamed(x.Key(e.Key), e.Key, e.Version, e.ForClaim.GetKey, x.Lease)
 }
 
 // dropOldest takes the oldest version out of a key's history, and spares it if an item names it.
@@ -106,7 +108,7 @@ func (x *Txn) dropOldest(key string, k *Key) {
 	if x.AtLevel(Level3) {
 		x.recordPostedVersion(key, k)
 	}
-	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor(), x.Lease) {
+	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease) {
 		sparedTable.put(x, sparedKey(key, oldest.Version), oldest.entry(), false)
 	} else {
 		x.head.liveBytes -= oldest.entryBytes()
@@ -248,7 +250,7 @@ func (b *Board) sparedVersion(key string, version uint64) *boardpb.Entry {
 func (f *forking) spared() {
 	sparedTable.walk(f.then, func(e *boardpb.Entry) bool {
 		k, _ := entryTable.on(f.b).get(e.Key)
-		return !isNamed(k, e.Key, e.Version, e.ForClaim.GetKey(), f.b.lease) || f.carry("spared", e, EntryBytes(e))
+		return !isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, f.b.lease) || f.carry("spared", e, EntryBytes(e))
 	})
 }
 

@@ -80,7 +80,7 @@ func (b *board) recountKeys(old, named *replacedList) *currentItems {
 		for i, v := range k.versions[:len(k.versions)-1] {
 			b.meter.spend(1)
 			list := old
-			if hasLeases && isNamed(k, key, v.Version, v.writtenFor(), lease) {
+			if hasLeases && isNamed(k, key, v.Version, v.writtenFor, lease) {
 				list = named
 			}
 			list.add(replaced{k.versions[i+1].Rev, v.Version, b.keyRef(key)})

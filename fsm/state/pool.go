@@ -4,11 +4,8 @@ import boardpb "raftboard/fsm/pb"
 
 // pool hands out empty messages for as long as a command runs, and uses them again. Few operations
 // run so often that it matters: all others make their own.
-type pool[T any, M interface {
-	*T
-	Reset()
-}] struct {
-	room  []M
+type pool[T any] struct {
+	room  []*T
 	used  int // of them
 	fresh []T // never handed out
 }
@@ -18,7 +15,7 @@ const (
 	poolSlab = 8              // messages in one allocation; few, since whoever keeps one keeps them all
 )
 
-func (p *pool[T, M]) next() M {
+func (p *pool[T]) next() *T {
 	if p.used == poolKept {
 		return new(T)
 	}
@@ -36,15 +33,15 @@ func (p *pool[T, M]) next() M {
 }
 
 // release takes back what was handed out: nobody may look at it any more.
-func (p *pool[T, M]) release() {
+func (p *pool[T]) release() {
 	for _, m := range p.room[:p.used] {
-		m.Reset()
+		*m = *new(T)
 	}
 	p.used = 0
 }
 
 // leave lets whoever has them keep what was handed out.
-func (p *pool[T, M]) leave() {
+func (p *pool[T]) leave() {
 	clear(p.room[:p.used])
 	p.used = 0
 }
@@ -57,14 +54,12 @@ func (x *Txn) NewResult() *boardpb.Result { return x.s.results.next() }
 // ReuseResult takes back a result that is no part of the answer, if it is the last one that NewResult gave.
 func (x *Txn) ReuseResult(r *boardpb.Result) {
 	if p := &x.s.results; p.used > 0 && p.room[p.used-1] == r {
-		r.Reset()
+		*r = boardpb.Result{}
 		p.used--
 	}
 }
 
 type resultList [1]*boardpb.Result
-
-func (l *resultList) Reset() { l[0] = nil }
 
 // NewResultList is a list of one result, which lives as long as those of NewResult do.
 func (x *Txn) NewResultList(r *boardpb.Result) []*boardpb.Result {

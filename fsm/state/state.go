@@ -44,16 +44,16 @@ type State struct {
 	unhashedLoops []unhashed[boardpb.Loop]
 	unhashedUsage []unhashed[boardpb.Usage]
 	lastSeries    openSeries
-	loops         pool[boardpb.Loop, *boardpb.Loop]
-	usages        pool[pooledUsage, *pooledUsage]
-	results       pool[boardpb.Result, *boardpb.Result]
-	resultLists   pool[resultList, *resultList]
-	attempts      pool[onlyAttempt, *onlyAttempt]
+	loops         pool[boardpb.Loop]
+	usages        pool[pooledUsage]
+	results       pool[boardpb.Result]
+	resultLists   pool[resultList]
+	attempts      pool[onlyAttempt]
 	texts         Texts
 	claimed       claimedPattern
-	leases        pool[boardpb.Lease, *boardpb.Lease]
-	emitted       pool[boardpb.Event, *boardpb.Event]
-	answer        pool[pooledAnswer, *pooledAnswer]
+	leases        pool[boardpb.Lease]
+	emitted       pool[boardpb.Event]
+	answer        pool[pooledAnswer]
 	recordSum     Sum               // of the cluster record but its time
 	served        []Served          // waits that ended, to be told to whoever holds their calls
 	stirred       map[LockWait]bool // empty between two commands

@@ -94,6 +94,7 @@ func (x *Txn) Discard() {
 	x.discardTurns()
 	x.discardGroups()
 	x.discardSteps()
+	entryTable.staged(x).seen, leaseTable.staged(x).seen = stagedChange[*Key]{}, stagedChange[*boardpb.Lease]{}
 	x.newLinks.reset()
 	clear(x.answers)
 	x.answers = x.answers[:0]
@@ -140,12 +141,7 @@ func (x *Txn) ClosedRev() uint64                        { return x.head.closedRe
 func (x *Txn) Close() { x.head.closedRev = x.Rev() }
 
 // Key returns the versions of a key, or nil if it has no record.
-func (x *Txn) Key(key string) *Key {
-	if at := entryTable.staged(x).lookup(key); at != nil {
-		return at.v
-	}
-	return x.b.key(key)
-}
+func (x *Txn) Key(key string) *Key { return entryTable.staged(x).orStored(key, x.b.key) }
 
 // Entry returns the newest version of a key, which may be a tombstone, or nil.
 func (x *Txn) Entry(key string) *boardpb.Entry {
@@ -222,10 +218,7 @@ func (x *Txn) actingBy() string {
 // Lease returns the lease record of a key, or nil. Callers must not change it: they put
 // a changed copy. It is valid until the next Txn begins.
 func (x *Txn) Lease(key string) *boardpb.Lease {
-	if at := leaseTable.staged(x).lookup(key); at != nil {
-		return at.v
-	}
-	return x.LeaseBefore(key)
+	return leaseTable.staged(x).orStored(key, x.LeaseBefore)
 }
 
 // PutLease replaces a lease record. Its place in the queue follows from its state, and

@@ -9,6 +9,7 @@ type staged[V any] struct {
 
 	lastKey   string // what find was asked for last: an operation asks many times
 	lastPlace int
+	seen      stagedChange[V] // the same for orStored
 }
 
 type stagedChange[V any] struct {
@@ -40,7 +41,21 @@ func (c *staged[V]) lookup(key string) *stagedChange[V] {
 	return nil
 }
 
+// orStored is the staged value of a key, or else the stored one.
+func (c *staged[V]) orStored(key string, stored func(string) V) V {
+	if key != c.seen.key {
+		if at := c.lookup(key); at != nil {
+			c.seen.v = at.v
+		} else {
+			c.seen.v = stored(key)
+		}
+		c.seen.key = key
+	}
+	return c.seen.v
+}
+
 func (c *staged[V]) put(key string, v V, drop bool) {
+	c.seen.key, c.seen.v = key, v
 	if at := c.lookup(key); at != nil {
 		at.v, at.drop = v, drop
 		return
@@ -67,5 +82,5 @@ func (c *staged[V]) reset() {
 	}
 	clear(c.find)
 	clear(c.list)
-	c.list, c.lastKey = c.list[:0], ""
+	c.list, c.lastKey, c.seen = c.list[:0], "", stagedChange[V]{}
 }
