@@ -98,6 +98,7 @@ type board struct {
 
 	taken           []*boardpb.Lease // ready items that have left the queues for earlier steps of the open Txn
 	retentionPutOff bool             // see PutOffRetention
+	claimedLast     *section
 }
 
 // head holds the numbers of a board. A Txn works on a copy.

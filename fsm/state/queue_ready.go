@@ -147,6 +147,7 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 // offers adds the items behind a position among which the next claim of a principal chooses.
 func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint64, skip func(key string) bool) []offer {
 	if q.plain.size > 0 && x.fitsBatch(nil) {
+		x.b.claimedLast = &q.plain
 		offers = append(offers, offer{queued: q.plain.first(after, skip)})
 	}
 	q.sectionsFor(principal, func(s *section) {
@@ -154,6 +155,7 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 		if x.holdOf(s.rules, 1, 1).Why != "" {
 			return
 		}
+		x.b.claimedLast = s
 		if offers = append(offers, offer{s.first(after, skip), s.rules, false}); s.buildLanes() {
 			offers = append(offers, offer{s.firstInTurn(after, skip), s.rules, true})
 		}

@@ -1,0 +1,43 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+// prefetch loads the records that some steps will probably read into the processor's cache. Each step would wait for
+// its own one after the other, whereas the loads of one short loop overlap. The result keeps the compiler from dropping them.
+//
+//go:noinline
+func (b *board) prefetch(steps []*boardpb.WorkStep) (sum byte) {
+	const most = 2 * ExpiredPerStep
+	keys, items, stored := make([]string, 0, most), make([]*keyRecords, 0, most), make([]*packed, 0, 2*most)
+	for _, step := range steps {
+		if o := step.GetComplete(); o != nil {
+			keys = append(keys, o.Key)
+		}
+	}
+	if s, end := b.claimedLast, len(keys)+len(steps); s != nil {
+		for i := range s.byPriority {
+			s.byPriority[i].Scan(func(next inLine) bool {
+				if len(keys) < end {
+					keys = append(keys, next.key)
+				}
+				return len(keys) < end
+			})
+		}
+	}
+	for _, key := range keys {
+		sum += key[0]
+	}
+	for _, key := range keys {
+		if r := b.keys.all[key]; r != nil {
+			items = append(items, r)
+		}
+	}
+	for _, r := range items {
+		if k, l := r.entries.value(), r.lease.value(); k != nil && l.now != nil {
+			if stored = append(stored, k.versions[len(k.versions)-1], l.now); l.past != nil {
+				stored = append(stored, l.past.versions[0])
+			}
+		}
+	}
+	return sum + Entries{stored}.Prefetch()
+}
