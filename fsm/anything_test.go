@@ -106,6 +106,7 @@ func TestAnyCommandThatDecodesIsAnswered(t *testing.T) {
 		m := newModelRun(t)
 		m.index, m.log = 0, nil
 		f, g := New(Options{}), New(Options{Unheard: nobodyWaits})
+		machineOf(g).commitsEachStep = true
 		now := int64(0)
 		apply := func(c *boardpb.Command) {
 			m.index++

@@ -224,3 +224,5 @@ func TestSteeringALongChainCostsLittleMoreForEachItem(t *testing.T) {
 		t.Errorf("an item of a short chain takes %v units of work to cancel and retry, and one of a long chain %v", short, long)
 	}
 }
+
+func TestManyWalksOfStepsThatShareACommit(t *testing.T) { walkSharedCommits(t, 2000) }

@@ -513,10 +513,11 @@ func (s *script) oneStateOneAnswer() error {
 	return nil
 }
 
-// sameOnASecondMachine applies the log again, several entries at a time.
+// sameOnASecondMachine applies the log again, several entries at a time, and with a commit for each step of a batch.
 func (s *script) sameOnASecondMachine(t *testing.T) {
 	t.Helper()
 	f := New(Options{})
+	machineOf(f).commitsEachStep = true
 	for i := 0; i < len(s.log); i += 3 {
 		end := min(i+3, len(s.log))
 		for j, a := range f.ApplyBatch(s.log[i:end]) {

@@ -73,7 +73,11 @@ func TestABatchDoesWhatItsStepsDoOneByOne(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
 	for _, seed := range walkSeeds(t, 8) {
-		w := &batchTwins{t: t, dice: rand.New(rand.NewPCG(seed, 3)), batched: newTextRig(t, state.Level3), alone: newTextRig(t, state.Level3),
+		level := uint32(state.Level3)
+		if seed%4 == 1 { // without retention, which at this level comes after the steps
+			level = state.Level5
+		}
+		w := &batchTwins{t: t, dice: rand.New(rand.NewPCG(seed, 3)), batched: newTextRig(t, level), alone: newTextRig(t, level),
 			told: [2]map[string]bool{{}, {}}, seen: seen}
 		w.follower = w.batched.restored()
 		w.follower.opts.Unheard = nobodyWaits

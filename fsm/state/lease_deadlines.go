@@ -1,6 +1,10 @@
 package state
 
-import boardpb "raftboard/fsm/pb"
+import (
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+)
 
 // leaseDeadline is when a lease record is looked at without being asked for.
 func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
@@ -43,12 +47,29 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 // newGrants are the held leases that rememberLease has yet to enter into its three orders. On a busy board most leases
 // end before anybody reads those, so whoever reads them calls sortGrants first.
 type newGrants struct {
-	boards map[*packed]*board
-	floor  int64 // no deadline of theirs is earlier
+	byRecord map[*packed]newGrant
+	floor    int64 // no deadline of theirs is earlier
+	exact    bool  // and one is just then
 }
 
-// maxNewGrants keeps sortGrants within a few milliseconds.
-const maxNewGrants = 2048
+type newGrant struct {
+	b        *board
+	deadline int64
+}
+
+// maxNewGrants keeps sortGrants near a millisecond.
+const maxNewGrants = 1024
+
+// earliest is the first deadline. There must be a grant.
+func (g *newGrants) earliest() int64 {
+	if !g.exact {
+		g.floor, g.exact = math.MaxInt64, true
+		for _, grant := range g.byRecord {
+			g.floor = min(g.floor, grant.deadline)
+		}
+	}
+	return g.floor
+}
 
 // rememberLater is rememberLease for a commit.
 func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
@@ -57,18 +78,21 @@ func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
 		return
 	}
 	g := &s.grants
-	if d, _ := leaseDeadline(b, l); len(g.boards) == 0 || d.T < g.floor {
-		g.floor = d.T
+	d, _ := leaseDeadline(b, l)
+	if len(g.byRecord) == 0 || d.T < g.floor {
+		g.floor, g.exact = d.T, true
 	}
-	if g.boards[stored] = b; len(g.boards) == maxNewGrants {
+	if g.byRecord[stored] = (newGrant{b, d.T}); len(g.byRecord) == maxNewGrants {
 		s.sortGrants()
 	}
 }
 
 // forgetStored undoes rememberLater.
 func (s *State) forgetStored(b *board, l *boardpb.Lease, stored *packed) {
-	if isHeld(l) && s.grants.boards[stored] != nil {
-		delete(s.grants.boards, stored)
+	g := &s.grants
+	if grant := g.byRecord[stored]; grant.b == b {
+		delete(g.byRecord, stored)
+		g.exact = g.exact && grant.deadline > g.floor
 	} else {
 		s.forgetLease(b, l)
 	}
@@ -76,17 +100,17 @@ func (s *State) forgetStored(b *board, l *boardpb.Lease, stored *packed) {
 
 func (s *State) sortGrants() {
 	var l boardpb.Lease
-	for stored, b := range s.grants.boards { // the orders come out the same in any sequence
+	for stored, grant := range s.grants.byRecord { // the orders come out the same in any sequence
 		stored.readLease(&l)
-		l.Key = b.keptKey(l.Key)
-		s.rememberLease(b, &l)
+		l.Key = grant.b.keptKey(l.Key)
+		s.rememberLease(grant.b, &l)
 	}
-	clear(s.grants.boards)
+	clear(s.grants.byRecord)
 }
 
 // sortDueGrants is enough for a reader of the deadlines that have passed.
 func (s *State) sortDueGrants() {
-	if len(s.grants.boards) > 0 && s.Passed(s.grants.floor) {
+	if len(s.grants.byRecord) > 0 && s.Passed(s.grants.floor) {
 		s.sortGrants()
 	}
 }

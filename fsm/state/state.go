@@ -78,7 +78,7 @@ func newState(g *garbage, m *meter) *State {
 		cluster:     &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
 		boards:      map[string]*board{},
 		deadlines:   newSchedule(),
-		grants:      newGrants{boards: map[*packed]*board{}},
+		grants:      newGrants{byRecord: map[*packed]newGrant{}},
 		delays:      newSchedule(),
 		usedUpRates: newSchedule(),
 		unsettled:   map[string]bool{},

@@ -62,8 +62,8 @@ func (s *State) Publish(last *View) *View {
 	if d, ok := s.deadlines.Min(); ok {
 		v.next, v.pending = d.T, true
 	}
-	if len(s.grants.boards) > 0 && (!v.pending || s.grants.floor < v.next) {
-		v.next, v.pending = s.grants.floor, true
+	if len(s.grants.byRecord) > 0 && (!v.pending || s.grants.earliest() < v.next) {
+		v.next, v.pending = s.grants.earliest(), true
 	}
 	if d, ok := s.usedUpRates.Min(); ok {
 		v.rateDeadline = d.T

@@ -1,0 +1,242 @@
+package fsm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// sharingWalk gives one log to a machine whose steps share commits, and to one that commits each step.
+type sharingWalk struct {
+	textRig
+	dice   *rand.Rand
+	apart  *FSM
+	served [2][]state.Served
+	loops  []string
+	posted int
+	seq    uint64
+	quirks []string
+}
+
+// walkQuirks are what may keep steps from sharing. A walk has only a few, or nothing would ever share.
+// NEW stands for a new item, and OLD for a recent one.
+var walkQuirks = []string{
+	`enqueue {items {key: "NEW" value: "1" needs: "OLD"}}`,
+	`enqueue {items {key: "NEW" value: "1" after: "claims/a/*"}}`,
+	`enqueue {items {key: "NEW" value: "1" after: "OLD"}}`,
+	`enqueue {items {key: "NEW" value: "1" delay_ms: 500}}`,
+	`enqueue {items {key: "NEW" value: "1" assignee: "w1"}}`,
+	`enqueue {items {key: "NEW" value: "1" cites: "OLD"}} | invalidate {ref: "OLD"}`,
+	`queue_set {pattern: "claims/**" max_running: 9} | wait`,
+	`queue_set {pattern: "claims/a/*" max_running: 3} | queue_set {pattern: "claims/b/*" max_running: 5} | wait`,
+	`queue_set {pattern: "claims/b/*" paused: true} | queue_set {pattern: "claims/b/*" paused: false} | wait`,
+	`queue_set {pattern: "claims/a/*" rate {count: 12 per_ms: 1000}} | election`,
+	`queue_set {pattern: "claims/**" fair: true}`,
+	`queue_set {pattern: "claims/a/*" budgets {name: "usd" limit: 30 per_ms: 60000}} | counts`,
+	`queue_set {pattern: "claims/a/*" open: true} | queue_set {pattern: "claims/a/*" open: false} | wait`,
+	`trigger_add {name: "t" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_DONE}`,
+	`retry_items {items {pattern: "OLD" statuses: ITEM_STATUS_DONE}}`,
+	`cancel_items {items {pattern: "OLD"}} | delete {key: "OLD"}`,
+	`cluster_set {memory_budget_bytes: 1048576} | large`,
+	"wait", "wait by name", "wait for news", "lock", "counts", "fail", "expire", "large", "results apart",
+}
+
+func newSharingWalk(t *testing.T, seed uint64) *sharingWalk {
+	w := &sharingWalk{textRig: newTextRig(t, MaxLevel), dice: rand.New(rand.NewPCG(seed, 67))}
+	w.must(`set {key: "claims/first" value: "1"}`)
+	w.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED %s}
+		namespaces {pattern: "results/*/**" mode: MODE_OWNED} %s}}`, w.oneOf("", "", "keep_done: 3", "keep_done_ms: 1000"),
+		w.oneOf("", "", "", "max_board_bytes: 400000", "history_versions: 1", "lease_states: 2", "max_changes: 20", "max_tombstones: 1"))
+	for slot := range 6 {
+		c := w.command(`loop_open {ttl_ms: 600000 process {slot: %d worker_id: "id%d" pattern: "claims/**" policy {slots: 3}}}`, slot%3, slot/3)
+		w.loops = append(w.loops, w.do(on("w1", "", 0, c)).Loop)
+	}
+	w.loops = append(w.loops, w.open("w1", "plain"))
+	w.apart = w.restored()
+	machineOf(w.apart).commitsEachStep = true
+	for i, f := range []*FSM{w.fsm, w.apart} {
+		f.opts.Served = func(more []state.Served) { w.served[i] = append(w.served[i], more...) }
+	}
+	w.quirks = strings.Split(walkQuirks[seed%uint64(len(walkQuirks))]+" | "+w.oneOf(walkQuirks...), " | ")
+	return w
+}
+
+func (w *sharingWalk) oneOf(texts ...string) string { return texts[w.dice.IntN(len(texts))] }
+func (w *sharingWalk) key(n int) string             { return fmt.Sprintf("claims/%c/%d", "abb"[n%3], n) }
+func (w *sharingWalk) newKey() string               { w.posted++; return w.key(w.posted) }
+func (w *sharingWalk) oldKey() string               { return w.key(max(1, w.posted-w.dice.IntN(30))) }
+func (w *sharingWalk) pattern() string {
+	return w.oneOf("claims/**", "claims/**", "claims/a/*", "claims/b/*")
+}
+func (w *sharingWalk) sometimes(quirk string, n int) bool {
+	return slices.Contains(w.quirks, quirk) && w.dice.IntN(n) == 0
+}
+
+func (w *sharingWalk) send(c *boardpb.Command) {
+	entry := w.entry(c)
+	got, want := w.fsm.Apply(entry).(*Applied).Results[0], w.apart.Apply(entry).(*Applied).Results[0]
+	a, b := w.fsm.View(), w.apart.View()
+	switch {
+	case got.Code == boardpb.Code_CODE_BAD_REQUEST && c.GetEnqueue() == nil, got.Code == boardpb.Code_CODE_INTERNAL:
+		w.t.Fatalf("%v: %v", c, got)
+	case !proto.Equal(got, want):
+		w.t.Fatalf("with %q:\n got %.9000v\nwant %.9000v", w.quirks, got, want)
+	case !slices.EqualFunc(w.served[0], w.served[1], func(a, b state.Served) bool { return a.ID == b.ID && proto.Equal(a.R, b.R) }):
+		w.t.Fatalf("with %q, the waits were told\n%v\ninstead of\n%v", w.quirks, w.served[0], w.served[1])
+	case a.Digest() != b.Digest() || a.MemoryUsed() != b.MemoryUsed() || fmt.Sprint(a.Deadline()) != fmt.Sprint(b.Deadline()),
+		*machineOf(w.fsm).state.Budget() != *machineOf(w.apart).state.Budget():
+		w.t.Fatalf("with %q, the states differ after %.3000v", w.quirks, c)
+	}
+	w.served = [2][]state.Served{}
+}
+
+func (w *sharingWalk) asWorker(loop, format string, args ...any) {
+	c := on("w1", loop, 0, w.command(format, args...))
+	c.IdempotencyKey = fmt.Sprint("k", w.index)
+	w.send(c)
+}
+
+func (w *sharingWalk) held() (held []*boardpb.Lease) {
+	w.board().ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, "", func(_ string, l *boardpb.Lease) bool {
+		held = append(held, proto.CloneOf(l))
+		return true
+	})
+	w.dice.Shuffle(len(held), func(i, j int) { held[i], held[j] = held[j], held[i] })
+	return held
+}
+
+func (w *sharingWalk) stir(quirk string) {
+	switch loop, held := w.oneOf(w.loops...), w.held(); {
+	case strings.Contains(quirk, "{"):
+		w.send(w.command(strings.NewReplacer("OLD", w.oldKey(), "NEW", w.newKey()).Replace(quirk)+"%s", ""))
+	case quirk == "wait":
+		w.asWorker(loop, `claim_next {pattern: %q wait_ms: 3000}`, w.pattern())
+	case quirk == "wait by name":
+		w.asWorker(loop, `claim {key: %q wait_ms: 3000}`, w.oldKey())
+	case quirk == "wait for news":
+		w.asWorker(loop, `file_wait {watch: "lease:claims/a/*" wait_ms: 3000 stay: true}`)
+	case quirk == "election":
+		w.send(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
+	case quirk == "lock" && len(held) > 0:
+		w.asWorker(held[0].Loop, `lock_paths {paths: "src" wait_ms: 3000 for_claim {key: %q generation: %d}}`, held[0].Key, held[0].Generation)
+	case quirk == "counts":
+		for _, l := range held[:len(held)/2] {
+			w.asWorker(l.Loop, `report {attempts {key: %q generation: %d counts {name: "usd" value: 0.5}}}`, l.Key, l.Generation)
+		}
+	}
+}
+
+func (w *sharingWalk) claim() *boardpb.ClaimNext {
+	next := &boardpb.ClaimNext{Pattern: w.pattern()}
+	if w.sometimes("expire", 4) {
+		next.DurationMs = new(int64(1000))
+	}
+	return next
+}
+
+func (w *sharingWalk) finish(l *boardpb.Lease) proto.Message {
+	o := &boardpb.Complete{Key: l.Key, Generation: l.Generation, Result: []byte("2")}
+	switch {
+	case w.sometimes("fail", 4):
+		return &boardpb.Fail{Key: l.Key, Generation: l.Generation}
+	case w.sometimes("large", 3):
+		o.Result = []byte(textOf(20_000))
+	case w.sometimes("results apart", 2):
+		o.ResultsKey = w.oneOf("results/w1/"+l.Key, "results/w1/"+l.Key, "results/w1/all", "results/w2/refused")
+	case w.dice.IntN(10) == 0:
+		o.Result = nil
+	}
+	if w.dice.IntN(4) > 0 {
+		o.Next = w.claim()
+	}
+	return o
+}
+
+func (w *sharingWalk) round() {
+	w.now += w.dice.Int64N(700)
+	post := "enqueue {"
+	for range 1 + w.dice.IntN(18) {
+		post += fmt.Sprintf(`items {key: %q value: "1" %s}`, w.newKey(), w.oneOf("", "", "", "priority: 0"))
+	}
+	w.send(w.command("%s}", post))
+	for range 2 {
+		w.stir(w.oneOf(w.quirks...))
+	}
+	var steps []*boardpb.WorkStep
+	for _, l := range w.held() {
+		for range []int{0, 0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 2}[w.dice.IntN(12)] {
+			steps = append(steps, stepOf(l.Loop, w.finish(l)))
+		}
+	}
+	for range 1 + w.dice.IntN(6) {
+		step := stepOf(w.oneOf(w.loops...), w.claim())
+		step.Joins = w.dice.IntN(2) == 0
+		steps = slices.Insert(steps, w.dice.IntN(len(steps)+1), step)
+	}
+	// This one may complete what the batch has just granted.
+	steps = append(steps, stepOf(steps[0].Loop, &boardpb.Complete{Key: w.key(w.posted), Generation: 1}))
+	w.seq++
+	c := on("w1", w.loops[0], w.seq, batchOf(steps...))
+	c.Floor = w.seq
+	w.send(c)
+}
+
+func walkSharedCommits(t *testing.T, seeds int) {
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			w := newSharingWalk(t, seed)
+			for range 20 {
+				w.round()
+			}
+			fresh := w.restored().View()
+			if v := w.fsm.View(); fresh.MemoryUsed() != v.MemoryUsed() || fmt.Sprint(fresh.Deadline()) != fmt.Sprint(v.Deadline()) {
+				t.Error("a snapshot derives another price or deadline than the commits did")
+			}
+			if w.board().Head().Counters.Completes < 10 {
+				t.Errorf("with %q, hardly any item was completed", w.quirks)
+			}
+		})
+	}
+}
+
+func TestStepsThatShareACommitAnswerAndStoreTheSame(t *testing.T) {
+	walkSharedCommits(t, 4*len(walkQuirks))
+}
+
+func TestStepsShareACommitUnderRetentionRulesCountsAndWaits(t *testing.T) {
+	const n = 10
+	r := newTextRig(t, MaxLevel)
+	r.must(`set {key: "claims/first" value: "1"}`)
+	r.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED keep_done: 2}}}`)
+	r.must(`queue_set {pattern: "claims/a/*" max_running: %d}`, n)
+	for i := range 3 * n {
+		r.must(`set {key: "claims/a/%d" value: "1"}`, i)
+	}
+	loop := r.open("w1", "n")
+	r.do(on("w1", r.open("w1", "idle"), 1, r.command(`claim_next {pattern: "claims/b/*" wait_ms: 9000}`)))
+	var steps []*boardpb.WorkStep
+	for _, got := range r.do(on("w1", loop, 1, claimsOf(n, "claims/a/*"))).Results {
+		r.do(on("w1", loop, 0, r.command(`report {attempts {key: %q generation: 1 counts {name: "usd" value: 1}}}`, got.Key)))
+		steps = append(steps, stepOf(loop, &boardpb.Complete{Key: got.Key, Generation: 1, Next: &boardpb.ClaimNext{Pattern: "claims/a/*"}}))
+	}
+	c, m := on("w1", loop, 2, batchOf(steps...)), machineOf(r.restored())
+	m.state.Begin(r.index+1, 1, 0)
+	m.steps.Begin(m.state.BeginTxn(c.Board, c))
+	m.state.PutOffRetention(c.Board, steps, func() {
+		if ran := m.commitSteps(loop, steps, make([]*boardpb.Result, n)); ran != n {
+			t.Errorf("%d of %d steps shared the first commit", ran, n)
+		}
+	})
+	before := r.board().Rev()
+	r.do(c)
+	if done, revs := r.board().Counts()[0].Done, r.board().Rev()-before; done != 2 || revs != n+1 {
+		t.Errorf("%d done items are left after %d revs; want 2, after a rev for each step and one that removes the others", done, revs)
+	}
+}
