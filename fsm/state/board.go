@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/journal"
 )
 
 // board is one board as the apply goroutine holds it: its records, and beside them the
@@ -23,6 +24,7 @@ type board struct {
 	tables      [maxTables]any // a *Table for each of the list
 	indexes     [maxTables]any // the Index that each published last
 	unpublished tableSet       // changed since then
+	journal     *journal.Journal
 
 	same    map[string]*sameIndex // by append key, as far as it was asked for
 	seed    maphash.Seed
@@ -151,6 +153,7 @@ func newBoard(s *State, name string) *board {
 	}
 	entryTable.on(b).keys, entryTable.on(b).part = b.keys, entriesOf
 	leaseTable.on(b).keys, leaseTable.on(b).part = b.keys, leaseOf
+	b.startJournal(s)
 	return b
 }
 

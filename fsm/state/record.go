@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"raftboard/fsm/internal/ordered"
+	"raftboard/internal/fsm/journal"
 )
 
 // Record is one thing over time: values, newest first, each stamped with the log index at which it
@@ -63,13 +64,12 @@ func (v *version[V]) forget() { v.older.Store(nil) }
 // Table is all records of one kind: a map for the apply goroutine and an ordered
 // index for readers, which changes only when a key comes or goes.
 type Table[V any] struct {
+	*tableHost
 	records   map[string]*summed[V]
 	keys      *keyDirectory                // takes the place of records for entries and leases, which hold their own digests
 	part      func(*keyRecords) *Record[V] // of this table
 	index     ordered.Tree[*Record[V]]
 	published Index[V] // empty after a change of the index
-	garbage   *garbage
-	meter     *meter
 	last      struct { // what was asked for last, or put: a command asks for it many times
 		key    string
 		record *summed[V] // nil: there is none
@@ -82,8 +82,12 @@ type summed[V any] struct {
 	sum Sum
 }
 
-func newTable[V any](g *garbage, m *meter) *Table[V] {
-	return &Table[V]{garbage: g, meter: m}
+// tableHost is what a table reports to. Those without a journal share one, which keeps an empty board small.
+type tableHost struct {
+	garbage *garbage
+	meter   *meter
+	journal *journal.Journal
+	name    journal.Table
 }
 
 // find is the record of a key in a table without a directory, or nil.
@@ -138,6 +142,7 @@ func (t *Table[V]) put(at uint64, key string, value V, sum Sum) (was Sum) {
 
 // link adds a version that the caller has allocated, together with its value. It leaves the digest as it is.
 func (t *Table[V]) link(key string, v *version[V]) {
+	t.journal.Note(t.name, key)
 	r := t.record(key)
 	if r == nil {
 		if t.keys != nil {
@@ -169,6 +174,7 @@ func (t *Table[V]) drop(at uint64, key string) (was Sum) {
 	if r == nil {
 		return Sum{}
 	}
+	t.journal.Note(t.name, key)
 	if end := (&version[V]{stamp: at | goneFlag}); t.keys != nil {
 		t.push(r, end) // the key's other record may keep this one reachable
 		t.keys.dropIfEmpty(key)

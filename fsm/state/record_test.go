@@ -21,7 +21,7 @@ func TestAHeldViewNeverChanges(t *testing.T) {
 			want  map[string]int
 		}
 		g := &garbage{}
-		table := newTable[int](g, nil)
+		table := &Table[int]{tableHost: &tableHost{garbage: g}}
 		now := map[string]int{}
 		var views []held
 		at := uint64(0)
@@ -101,7 +101,7 @@ func compareView(t *rapid.T, index Index[int], at uint64, want map[string]int) {
 func TestWhatNoViewShowsIsFreed(t *testing.T) {
 	var freed atomic.Int32
 	g := &garbage{}
-	table := newTable[*[1024]byte](g, nil)
+	table := &Table[*[1024]byte]{tableHost: &tableHost{garbage: g}}
 	put := func(at uint64, key string) {
 		v := new([1024]byte)
 		runtime.AddCleanup(v, func(int) { freed.Add(1) }, 0)

@@ -14,6 +14,7 @@ const ClusterBoard = ""
 
 // State is everything that is replicated. The apply goroutine owns it; readers get Views.
 type State struct {
+	*tableHost
 	cluster *boardpb.ClusterRecord // replaced, never changed, so that Views may keep it
 	boards  map[string]*board      // with "", which keeps the idempotency keys of cluster commands
 
@@ -25,8 +26,6 @@ type State struct {
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
 	usedUpRates   *schedule  // and those of the last kind that hold claims back
 	digests       []digestAt // of the last entries, oldest first; Views share the array
-	garbage       *garbage
-	meter         *meter
 	budget        budget.Entry
 	unsettled     map[string]bool // the boards that have follow-ups
 	owing         map[string]bool // the boards whose triggers have items to post
@@ -72,8 +71,7 @@ func New() *State { return newState(new(garbage), new(meter)) }
 
 func newState(g *garbage, m *meter) *State {
 	s := &State{
-		garbage:     g,
-		meter:       m,
+		tableHost:   &tableHost{garbage: g, meter: m},
 		enc:         encoder{meter: m},
 		cluster:     &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
 		boards:      map[string]*board{},

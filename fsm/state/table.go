@@ -51,7 +51,7 @@ type anyTable interface {
 }
 
 func (t *table[V, S]) describe() *descriptor           { return &t.descriptor }
-func (t *table[V, S]) create(s *State) any             { return newTable[V](s.garbage, s.meter) }
+func (t *table[V, S]) create(s *State) any             { return &Table[V]{tableHost: s.tableHost} }
 func (t *table[V, S]) newStaged() interface{ reset() } { return new(staged[S]) }
 func (t *table[V, S]) publish(b *board)                { b.indexes[t.position] = t.on(b).publish() }
 

@@ -1,11 +1,11 @@
 package state
 
 import (
-	"hash/maphash"
 	"maps"
 	"sort"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/journal"
 	"raftboard/internal/testing/planted"
 )
 
@@ -31,7 +31,7 @@ type View struct {
 type published struct {
 	name     string
 	at       uint64
-	seed     maphash.Seed // see Board.Stamp
+	journal  journal.Position
 	head     head
 	settings *boardpb.BoardSettings
 	schema   *Schema
@@ -88,7 +88,7 @@ func (b *board) publish(at uint64) *published {
 	b.unpublished.each(func(t anyTable) { t.publish(b) })
 	b.unpublished, b.uncounted = 0, nil
 	return newPublished(published{
-		name: b.name, at: at, seed: b.seed, head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
+		name: b.name, at: at, journal: b.journal.End(), head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
 		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, memory: b.memory,
 	}, publishedTrees{
 		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),

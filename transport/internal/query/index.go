@@ -3,17 +3,15 @@ package query
 import (
 	"cmp"
 	"encoding/binary"
-	"hash/maphash"
+	"maps"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/journal"
 	"raftboard/transport/internal/rank"
 )
-
-// constant: the tables on which it depends what a search finds. The first three hold the sources.
-var searchedTables = [...]string{"entry", "posted", "file", "lease", "spared", "invalidation"}
 
 // The names of messages and files end with their ids in the state. They sort behind all keys, as a walk has them.
 const messageNames, fileNames = "~1", "~2"
@@ -25,8 +23,7 @@ const bytesPerSource, bytesPerDocument, wordsPerDocument = 150, 48, 100
 // It shares no memory with the records.
 type index struct {
 	origin    origin
-	stamp     uint64
-	ids       [len(searchedTables)][]byte // of each table's records in order, each after two bytes of length
+	at        journal.Position
 	words     *rank.Index
 	documents []document // as words numbers them
 	sources   []source
@@ -35,17 +32,14 @@ type index struct {
 	bytes, added, removed int
 }
 
-// An origin changes when a board is replaced, loaded or given other rules. Stamps say nothing across such a change.
+// An origin changes when a board is replaced, loaded or given other rules. The index is then built anew.
 type origin struct {
-	instance maphash.Seed
+	journal  *journal.Journal
 	settings *boardpb.BoardSettings
 	level    uint32
 }
 
-func stampOf(b *state.Board) (uint64, origin) {
-	at, instance := b.Stamp()
-	return at, origin{instance, b.Settings(), b.Cluster().Level}
-}
+func originOf(b *state.Board) origin { return origin{b.Journal().Of, b.Settings(), b.Cluster().Level} }
 
 // A source is a key, a message or a file. The name of an author has one too, only for its number.
 type source struct {
@@ -95,68 +89,48 @@ type update struct {
 }
 
 func (u *update) run() {
-	stamp, from := stampOf(u.all.b)
-	isNew := u.origin != from
-	if isNew {
-		*u.index = index{origin: from, words: rank.NewIndex(), byName: map[string]uint32{}}
+	b := u.all.b
+	if u.origin == originOf(b) {
+		u.scan.into = u.words.Read
+		u.catchUp()
 	}
-	u.scan.into = u.words.Read
-	for i, table := range searchedTables {
-		u.compare(table, &u.ids[i], func(id string) {
-			switch {
-			case isNew && i >= 3, !u.scan.spend(0):
-			case table == "posted":
-				u.refresh(messageNames+id, false)
-			case table == "file":
-				u.refresh(fileNames+id, false)
-			case table == "invalidation":
-				u.refresh(nameOfRef(id), false)
-			default:
-				key, _, _ := strings.Cut(id, "\x00") // a spared version has its number there
-				u.refresh(key, table == "entry")
-			}
-		})
+	if u.origin != originOf(b) || u.removed > u.added/2 {
+		*u.index = index{origin: originOf(b), words: rank.NewIndex(), byName: map[string]uint32{}}
+		u.scan.into = u.words.Read
+		b.TextIDs(u.follow)
 	}
-	if u.stamp = stamp; !isNew && u.removed > u.added/2 {
-		u.origin = origin{}
-		u.run()
+	u.at = b.Journal()
+}
+
+// catchUp follows each changed record once, in the order of a new index.
+func (u *update) catchUp() {
+	changed := map[string]bool{}
+	u.at.Until(u.all.b.Journal(), func(table journal.Table, id []byte) {
+		if u.scan.spend(0) {
+			changed[string(rune(table))+string(id)] = true
+		}
+	})
+	for _, record := range slices.Sorted(maps.Keys(changed)) {
+		u.follow(journal.Table(record[0]), record[1:])
 	}
 }
 
-// compare names the records of a table that were added, stored again or removed, and updates the list of ids.
-func (u *update) compare(table string, list *[]byte, changed func(id string)) {
-	var next []byte
-	old, at, copied := *list, 0, 0
-	known := func() []byte { return old[at+2:][:binary.LittleEndian.Uint16(old[at:])] }
-	edit := func(skip int) {
-		next = append(slices.Grow(next, len(old)-copied), old[copied:at]...)
-		at, copied = at+skip, at+skip
+// follow refreshes the source that a record belongs to, and tells whether the update goes on.
+func (u *update) follow(table journal.Table, id string) bool {
+	switch {
+	case !u.scan.spend(0):
+		return false
+	case table == journal.Messages:
+		u.refresh(messageNames+id, false)
+	case table == journal.Files:
+		u.refresh(fileNames+id, false)
+	case table == journal.Invalidations:
+		u.refresh(nameOfRef(id), false)
+	default:
+		key, _, _ := strings.Cut(id, "\x00") // a spared version has its number there
+		u.refresh(key, table == journal.Entries)
 	}
-	remove := func() { changed(string(known())); edit(2 + len(known())) }
-	u.all.b.Stamps(table, func(ids []string, stamps []uint64) {
-		for i, id := range ids {
-			isKnown := at < len(old) && string(known()) == id
-			for ; !isKnown && at < len(old) && string(known()) < id; isKnown = at < len(old) && string(known()) == id {
-				remove()
-			}
-			if isKnown {
-				at += 2 + len(id)
-			} else {
-				edit(0)
-				next = append(binary.LittleEndian.AppendUint16(next, uint16(len(id))), id...)
-			}
-			if !isKnown || stamps[i] > u.stamp {
-				changed(id)
-			}
-		}
-	})
-	for at < len(old) {
-		remove()
-	}
-	if next != nil {
-		*list = append(next, old[copied:]...)
-		u.bytes += cap(*list) - cap(old)
-	}
+	return true
 }
 
 func (u *update) sourceOf(name string) uint32 {

@@ -14,6 +14,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/view"
+	"raftboard/internal/fsm/journal"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -63,6 +64,7 @@ type slot struct {
 
 	bytes, outgrew int // guarded by Indexes.mu, like used; outgrew is the size at which it no longer fitted
 	used           time.Time
+	at             journal.Position // that of the index, also guarded by Indexes.mu
 }
 
 // A heldIndex stays at the state that a read shows, until release.
@@ -171,7 +173,7 @@ func (c *Indexes) hold(ctx context.Context, s *slot, newest func() *state.View) 
 	if b == nil || s.updating.Load() {
 		return view, scanBuilding
 	}
-	if stamp, from := stampOf(b); s.ctx.Err() == nil && (s.index.stamp != stamp || s.index.origin != from) {
+	if s.ctx.Err() == nil && (s.index.at != b.Journal() || s.index.origin != originOf(b)) {
 		s.updating.Store(true)
 		waiting, proceed := context.WithCancel(ctx)
 		go c.update(s, b, newest, proceed)
@@ -223,14 +225,20 @@ func (c *Indexes) account(s *slot, view *state.View) {
 	}
 	empty := bytesPerIndex + len(s.name.member)
 	size := empty + s.index.bytes + s.index.words.Bytes
-	if size-s.bytes > max(0, c.free(view)) {
-		s.outgrew, size = size, empty
+	if s.at = s.index.at; size-s.bytes > max(0, c.free(view)) {
+		s.outgrew, s.at, size = size, journal.Position{}, empty
 		s.giveUp()
 	}
 	s.bytes, c.bytes = size, c.bytes+size-s.bytes
 }
 
-// Run drops the indexes that are idle or whose memory the boards need, and all of them when its context ends.
+// isOutdated tells that the board is gone, or has changed so much since the last search that a new index would cost about
+// as much as catching up. That bounds the part of the journal that an index keeps in memory.
+func (s *slot) isOutdated(b *state.Board) bool {
+	return b == nil || s.at.Of != nil && !s.updating.Load() && (s.at.Of != b.Journal().Of || b.Journal().Bytes-s.at.Bytes > int64(s.bytes/4))
+}
+
+// Run drops the indexes that are idle or outdated, or whose memory the boards need, and all of them when its context ends.
 func (c *Indexes) Run(ctx context.Context, newest func() *state.View) {
 	for tick := time.Tick(time.Second); ctx.Err() == nil; {
 		select {
@@ -241,7 +249,7 @@ func (c *Indexes) Run(ctx context.Context, newest func() *state.View) {
 		view := newest()
 		for _, s := range slices.SortedFunc(maps.Values(c.slots), func(a, b *slot) int { return a.used.Compare(b.used) }) {
 			mayFitNow := s.outgrew > 0 && c.free(view) > 2*s.outgrew
-			if ctx.Err() != nil || time.Since(s.used) > indexIdle || c.free(view) < 0 || view.Board(s.name.board) == nil || mayFitNow {
+			if ctx.Err() != nil || time.Since(s.used) > indexIdle || c.free(view) < 0 || s.isOutdated(view.Board(s.name.board)) || mayFitNow {
 				s.giveUp()
 				c.bytes -= s.bytes
 				delete(c.slots, s.name)

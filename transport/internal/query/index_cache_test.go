@@ -92,6 +92,23 @@ func TestAnIndexGoesWhenMemoryIsShortOrItIsIdle(t *testing.T) {
 	})
 }
 
+func TestAnIndexGoesBeforeItKeepsMuchOfTheJournal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rigOfFindings(t, 10, 1)
+		go r.indexes.Run(t.Context(), r.machine.View)
+		r.expect(byIndex, aboutLeases)
+		for _, writes := range []int{10, int(r.bytes()) / 20} {
+			for range writes {
+				r.do(`set {key: "plan" value: "1" overwrite: true}`)
+			}
+			if time.Sleep(2 * time.Second); (r.bytes() > 0) != (writes == 10) {
+				t.Errorf("after %d writes without a search, the index has %d bytes", writes, r.bytes())
+			}
+		}
+		r.expect(byIndex, aboutLeases)
+	})
+}
+
 func TestAnIndexKeepsNeitherReplacedValuesNorOldViews(t *testing.T) {
 	r := rigOfFindings(t, 10, 1)
 	r.expect(byIndex, aboutLeases)

@@ -33,20 +33,10 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 	return r, false
 }
 
-// matcherOf is Match, but several times faster for the usual patterns.
-func matcherOf(p state.Pattern) func(key string) bool {
-	prefix := p.Prefix()
-	anyDepth, oneLevel := p.String() == "**" || p.String() == strings.TrimSuffix(prefix, "/")+"/**", p.String() == prefix+"*"
-	return func(key string) bool {
-		return strings.HasPrefix(key, prefix) && (anyDepth || oneLevel && strings.IndexByte(key[len(prefix):], '/') < 0 || p.Match(key))
-	}
-}
-
 // parts picks the documents that a walk would visit, and counts archived messages as it does.
 func (x *index) parts(all *records) []rank.Part {
 	keys, messages, files := all.has(boardpb.Surface_SURFACE_KV), all.has(boardpb.Surface_SURFACE_TRANSCRIPT), all.has(boardpb.Surface_SURFACE_FILE)
 	within, scope := make([]bool, len(x.sources)), all.b.Scope()
-	matches := matcherOf(all.pattern)
 	for i := range x.sources {
 		switch name := x.sources[i].name; {
 		case strings.HasPrefix(name, messageNames):
@@ -54,7 +44,7 @@ func (x *index) parts(all *records) []rank.Part {
 		case strings.HasPrefix(name, fileNames):
 			within[i] = files
 		case keys:
-			within[i] = matches(name) && (scope == nil || scope.Reaches(name))
+			within[i] = all.pattern.Match(name) && (scope == nil || scope.Reaches(name))
 		}
 	}
 	parts := make([]rank.Part, len(x.documents))
@@ -107,9 +97,8 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 		within, parts := make([]bool, len(x.sources)), make([]rank.Part, len(x.documents))
 		for n, text := range slices.Concat(q.Subscribe, q.Pinned) {
 			pattern, _ := state.ParsePattern(text) // the view has checked it
-			has := matcherOf(pattern)
 			for i := range x.sources {
-				if has(x.sources[i].name) {
+				if pattern.Match(x.sources[i].name) {
 					within[i] = n < len(q.Subscribe)
 				}
 			}

@@ -1,0 +1,26 @@
+package state
+
+import "raftboard/internal/fsm/journal"
+
+// startJournal lets the tables that a search depends on note their changes.
+func (b *board) startJournal(s *State) {
+	b.journal = new(journal.Journal)
+	as := func(name journal.Table) *tableHost { return &tableHost{s.garbage, s.meter, b.journal, name} }
+	entryTable.on(b).tableHost, leaseTable.on(b).tableHost = as(journal.Entries), as(journal.Leases)
+	messageTable.on(b).tableHost, fileTable.on(b).tableHost = as(journal.Messages), as(journal.Files)
+	sparedTable.on(b).tableHost, markTable.on(b).tableHost = as(journal.Spared), as(journal.Invalidations)
+}
+
+// Journal is the place in the board's journal up to which this View shows the changes.
+func (b *Board) Journal() journal.Position { return b.journal }
+
+// TextIDs lists all keys, messages and files as the journal names them, until each answers false.
+func (b *Board) TextIDs(each func(table journal.Table, id string) bool) {
+	listIDs(b, entryTable, journal.Entries, each)
+	listIDs(b, messageTable, journal.Messages, each)
+	listIDs(b, fileTable, journal.Files, each)
+}
+
+func listIDs[V any](b *Board, t *plainTable[V], name journal.Table, each func(journal.Table, string) bool) {
+	t.in(b.published).ascend("", b.at, func(id string, _ V) bool { return each(name, id) })
+}
