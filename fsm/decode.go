@@ -150,6 +150,9 @@ func (d *decoder) command(b []byte, s *slot) bool {
 			c.Incarnation, ok = same(&d.life, f.bytes)
 		case f.is(9, protowire.VarintType):
 			c.Entropy = f.number
+		case f.is(12, protowire.BytesType):
+			c.WithReport = new(boardpb.Report)
+			ok = proto.Unmarshal(f.bytes, c.WithReport) == nil
 		case f.is(13, protowire.VarintType):
 			c.TakesAttachments = f.number != 0
 		case f.is(53, protowire.BytesType):

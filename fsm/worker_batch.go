@@ -20,6 +20,7 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 			m.steps.Command(step)
 			answers[i] = m.steps.Admit(m.state.Cluster())
 		}
+		m.state.Prefetch(c.Board, part)
 		m.state.PutOffRetention(c.Board, part, func() {
 			for i := 0; i < len(part); {
 				i += m.commitSteps(c.Loop, part[i:], answers[i:])

@@ -150,6 +150,8 @@ func (w *sharingWalk) finish(l *boardpb.Lease) proto.Message {
 		o.Result = []byte(textOf(20_000))
 	case w.sometimes("results apart", 2):
 		o.ResultsKey = w.oneOf("results/w1/"+l.Key, "results/w1/"+l.Key, "results/w1/all", "results/w2/refused")
+	case w.dice.IntN(50) == 0:
+		o.Key = ""
 	case w.dice.IntN(10) == 0:
 		o.Result = nil
 	}

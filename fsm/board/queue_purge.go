@@ -151,7 +151,9 @@ func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {
 
 // remove reports a purged key as deleted, so whoever mirrors the board from its feed stays right.
 func (p purger) remove(key string) {
-	p.tally.PurgedBytes += p.x.KeyBytes(key)
+	if !p.byRetention { // nobody reads its tally
+		p.tally.PurgedBytes += p.x.KeyBytes(key)
+	}
 	if p.dryRun {
 		return
 	}

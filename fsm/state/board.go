@@ -100,7 +100,7 @@ type board struct {
 
 	taken           []*boardpb.Lease // ready items that have left the queues for earlier steps of the open Txn
 	retentionPutOff bool             // see PutOffRetention
-	claimedLast     *section
+	claimedLast     *section         // where Prefetch expects the next claims
 }
 
 // head holds the numbers of a board. A Txn works on a copy.

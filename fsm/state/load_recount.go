@@ -8,7 +8,7 @@ import (
 // operator's act, or a restore.
 func (b *board) recount() {
 	b.unpublished = 1<<len(tables) - 1
-	b.last.key, b.last.space = "", nil
+	b.last.key, b.last.space, b.claimedLast = "", nil, nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
 	b.queues, b.patterns, b.neededBy = make([]*readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
 	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}

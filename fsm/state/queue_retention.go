@@ -92,7 +92,7 @@ func (x *Txn) Expired(limit int) (keys []string) {
 		count := items.Len()
 		items.Scan(func(at string) bool {
 			_, key := splitRevKey(at)
-			if t := space.expiry(x.b.lease(key), count); len(keys) == limit || t == math.MaxInt64 || !x.Passed(t) {
+			if t := space.expiry(x.LeaseBefore(key), count); len(keys) == limit || t == math.MaxInt64 || !x.Passed(t) {
 				return false
 			}
 			keys, count = append(keys, key), count-1

@@ -40,6 +40,9 @@ func pairID(reader, author string) string { return reader + "\x00" + author }
 
 // forgetReaders drops who read a key, when its record goes.
 func (x *Txn) forgetReaders(key string) {
+	if isEmpty(x, readerTable) {
+		return
+	}
 	for _, kind := range []RefKind{RefKey, RefLease} {
 		if ref := (Ref{Kind: kind, Key: key}).String(); x.Readers(ref) != nil {
 			readerTable.put(x, ref, nil, true)

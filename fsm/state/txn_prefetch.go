@@ -2,21 +2,22 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// prefetch loads the records that some steps will probably read into the processor's cache. Each step would wait for
+// Prefetch loads the records that some steps will probably read into the processor's cache. Each step would wait for
 // its own one after the other, whereas the loads of one short loop overlap. The result keeps the compiler from dropping them.
 //
 //go:noinline
-func (b *board) prefetch(steps []*boardpb.WorkStep) (sum byte) {
+func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {
 	const most = 2 * ExpiredPerStep
-	keys, items, stored := make([]string, 0, most), make([]*keyRecords, 0, most), make([]*packed, 0, 2*most)
+	b := s.boards[board]
+	keys, items, stored := make([]string, 0, most), make([]*keyRecords, 0, most), make([]*packed, 0, 3*most)
 	for _, step := range steps {
-		if o := step.GetComplete(); o != nil {
-			keys = append(keys, o.Key)
+		if key := step.GetComplete().GetKey(); key != "" {
+			keys = append(keys, key)
 		}
 	}
-	if s, end := b.claimedLast, len(keys)+len(steps); s != nil {
-		for i := range s.byPriority {
-			s.byPriority[i].Scan(func(next inLine) bool {
+	if ready, end := b.claimedLast, len(keys)+len(steps); ready != nil {
+		for i := range ready.byPriority {
+			ready.byPriority[i].Scan(func(next inLine) bool {
 				if len(keys) < end {
 					keys = append(keys, next.key)
 				}

@@ -94,10 +94,9 @@ func (x *Txn) discardSteps() {
 }
 
 // PutOffRetention runs some steps of a batch, and lets the done items that they push out become due only afterwards,
-// so that one commit removes them all. A board that may need their room removes them after each step.
+// so that one commit removes them all. A board that may need their room, as its triggers can, removes them after each step.
 func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
-	s.boards[name].prefetch(steps)
-	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && !s.RetentionDue(name) {
+	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && b.triggers.count == 0 && !s.RetentionDue(name) {
 		need := 0
 		for _, step := range steps {
 			need += stepBytes + len(step.GetComplete().GetResult())

@@ -12,12 +12,6 @@ import (
 
 var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: by key
 
-func (e *encoder) itemCounts(board string, v *boardpb.ItemCounts) Sum {
-	e.start('c', board)
-	e.message(v, nil)
-	return e.sum()
-}
-
 func countsMemory(v *boardpb.ItemCounts) int {
 	const nameMemory, attemptMemory, valueMemory = 64, 96, 16
 	if v == nil {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -19,19 +20,15 @@ const (
 
 var logTable = new(plainTable[*boardpb.AttemptLog]) // constant: by key and generation
 
-func logID(key string, generation uint64) string { return key + "\x00" + numberKey(generation) }
+func logID(key string, generation uint64) string {
+	return string(binary.BigEndian.AppendUint64(append(append(make([]byte, 0, 96), key...), 0), generation))
+}
 
 func idOfLog(v *boardpb.AttemptLog) string {
 	if v.Unlisted != nil {
 		return logID(v.Key, v.Generation) + unlistedSuffix
 	}
 	return logID(v.Key, v.Generation)
-}
-
-func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
-	e.start('a', board)
-	e.message(v, nil)
-	return e.sum()
 }
 
 // logIndex is derived from a board's logs.
@@ -59,10 +56,10 @@ func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 	if !v.Ended {
 		age |= 1 << 63
 	}
-	if sign > 0 {
-		in.byAge.Set(revKey(age, idOfLog(v)), idOfLog(v))
+	if id := idOfLog(v); sign > 0 {
+		in.byAge.Set(revKey(age, id), id)
 	} else {
-		in.byAge.Delete(revKey(age, idOfLog(v)))
+		in.byAge.Delete(revKey(age, id))
 	}
 }
 
