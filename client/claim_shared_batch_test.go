@@ -23,7 +23,7 @@ const roundTrip = 2 * time.Millisecond
 
 func (b *jobBoard) addLatency() {
 	for _, m := range b.cluster.Members {
-		b.cluster.Net.SetShape("w1", m.Host, clustertest.Shape{Delay: roundTrip / 2})
+		b.cluster.Net.SetShape(clustertest.Others, m.Host, clustertest.Shape{Delay: roundTrip / 2})
 	}
 }
 

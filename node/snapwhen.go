@@ -32,15 +32,23 @@ func savesWork(work time.Duration, stateBytes uint64) bool {
 }
 
 // A node at rest delays nobody with a snapshot, and may keep its log for days. So it takes one as soon as the replay
-// would last about as long as loading the state.
+// would last about as long as loading the state. The work of intervals at rest does not count for that, or a trickle of
+// writes would have the whole state written every few minutes.
 const (
 	restShare   = 500 // a node rests if it applies for less than one part in so many of a whole interval
 	loadPerByte = 3 * time.Nanosecond
 )
 
-// savesWorkAtRest is savesWork for a node that has applied for recent in the time since its last look.
-func savesWorkAtRest(work, recent, sinceLook time.Duration, stateBytes uint64) bool {
-	return recent < sinceLook/restShare && work >= max(leastWork, time.Duration(stateBytes)*loadPerByte)
+// busyWork is what a node has applied since its last snapshot, in the intervals in which it did not rest.
+type busyWork time.Duration
+
+// dueAtRest takes the work of the interval since the last look, and tells whether a snapshot is due.
+func (w *busyWork) dueAtRest(recent, interval time.Duration, stateBytes uint64) bool {
+	if recent >= interval/restShare {
+		*w += busyWork(recent)
+		return false
+	}
+	return time.Duration(*w) >= max(leastWork, time.Duration(stateBytes)*loadPerByte)
 }
 
 func (n *Node) workApplied() time.Duration { return time.Duration(n.restores.work.Load()) }
@@ -96,6 +104,7 @@ func (g logGrowth) due(threshold uint64, size int64) bool {
 func (n *Node) snapshotLoop() {
 	var newest, from uint64 // the index of the newest snapshot, and how many bytes the log had then
 	var saved time.Duration // the work that was applied by then
+	var busy busyWork
 	for {
 		began, before := time.Now(), n.workApplied()
 		if !n.awaitSnapshotLook() {
@@ -110,14 +119,14 @@ func (n *Node) snapshotLoop() {
 		if len(metas) > 0 {
 			size = metas[0].Size
 			if newest != metas[0].Index && newest > 0 { // an operator asked for one, or the leader sent it
-				from, saved = bytes, work
+				from, saved, busy = bytes, work, 0
 			}
 			newest = metas[0].Index
 		}
 		last := n.raft.LastIndex()
 		grown := logGrowth{entries: last - min(newest, last), bytes: bytes - from}
 		stateBytes := n.fsm.View().StateBytes()
-		saves := savesWork(work-saved, stateBytes) || savesWorkAtRest(work-saved, work-before, time.Since(began), stateBytes)
+		saves := busy.dueAtRest(work-before, time.Since(began), max(stateBytes, uint64(size))) || savesWork(work-saved, stateBytes)
 		if grown.entries == 0 || !grown.due(n.cfg.SnapshotThreshold, size) && !saves {
 			continue
 		}
@@ -135,7 +144,7 @@ func (n *Node) snapshotLoop() {
 			continue
 		}
 		if metas, err = n.cuts.snaps.List(); err == nil && len(metas) > 0 {
-			newest, from, saved = metas[0].Index, bytes, work
+			newest, from, saved, busy = metas[0].Index, bytes, work, 0
 		}
 	}
 }

@@ -107,8 +107,15 @@ func TestANodeAtRestKeepsNoLongReplay(t *testing.T) {
 		{"with a replay that is shorter than the load", time.Second, 0, 1 << 30, false},
 		{"with next to nothing to replay", 10 * time.Millisecond, 0, 279, false},
 	} {
-		if got := savesWorkAtRest(c.work, c.recent, 15*time.Second, c.bytes); got != c.due {
+		var busy busyWork
+		if got := busy.dueAtRest(c.work, 15*time.Second, c.bytes) || busy.dueAtRest(c.recent, 15*time.Second, c.bytes); got != c.due {
 			t.Errorf("%s: due is %v", c.what, got)
+		}
+	}
+	var busy busyWork
+	for range 1000 {
+		if busy.dueAtRest(25*time.Millisecond, 15*time.Second, 80<<20) {
+			t.Fatal("a trickle of writes causes a snapshot")
 		}
 	}
 }

@@ -57,7 +57,7 @@ func loadRows(paths []string) (rows []row, err error) {
 
 // repeats tells whether two rows measured the same thing. One without figures does not know its writes.
 func (r row) repeats(old row) bool {
-	return old.Workload == r.Workload && old.Callers == r.Callers && old.RTT == r.RTT && (old.Writes == r.Writes || min(old.Rounds, r.Rounds) == 0)
+	return old.Workload == r.Workload && old.Callers == r.Callers && old.RTT == r.RTT && (old.Writes == r.Writes && old.Items == r.Items || min(old.Rounds, r.Rounds) == 0)
 }
 
 func (r row) position() int {

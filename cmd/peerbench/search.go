@@ -91,8 +91,8 @@ func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.
 	var writer errgroup.Group
 	asked := make(chan struct{})
 	writer.Go(func() (err error) {
-		for n, pace := r.o.entries, time.Tick(writeEvery); err == nil && !concurrent.Closed(asked); n++ {
-			<-pace
+		for n, due := r.o.entries, time.Now(); err == nil && !concurrent.Closed(asked); n, due = n+1, due.Add(writeEvery) {
+			time.Sleep(time.Until(due)) // unlike a ticker, it makes up for slow writes
 			err = p.add(ctx, r.text, n, 1)
 		}
 		return err

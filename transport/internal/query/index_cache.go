@@ -19,13 +19,16 @@ import (
 )
 
 const (
-	indexIdle     = 30 * time.Minute
-	bytesPerIndex = 16 << 10
+	indexIdle        = 30 * time.Minute
+	bytesPerIndex    = 16 << 10
+	indexYields      = time.Minute // after so long without a search, an index gives its memory to one that needs it
+	maxMemberIndexes = 4           // of one board
 
 	// Using an index takes a little time for every record of the board, so a search of less than this share of it scans.
 	// A search also waits for an update only until that has read this share, or shortUpdateBytes.
 	narrowShare      = 16
 	shortUpdateBytes = 1 << 20
+	bytesPerKey      = 16 // passing a key takes about as long as reading so much text
 )
 
 // The ways in which a search is answered, as the metrics name them.
@@ -122,10 +125,13 @@ func isNarrow(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest)
 	}
 	left, keys, size := int(b.Head().LiveBytes/narrowShare), 0, 0
 	for _, text := range patterns[:min(len(patterns), view.MaxPatterns)] {
-		pattern, _ := state.ParsePattern(text) // the read refuses a bad one
+		pattern, why := state.ParsePattern(text)
+		if why != "" {
+			return true // the read refuses it
+		}
 		prefix := pattern.Prefix()
 		b.Keys(prefix, func(key string, k *state.Key) bool {
-			if pattern.Match(key) && reader.Scope().Reaches(key) {
+			if left -= bytesPerKey; pattern.Match(key) && reader.Scope().Reaches(key) {
 				if keys++; keys%16 == 1 {
 					size = int(state.EntryBytes(k.Newest()))
 				}
@@ -146,12 +152,46 @@ func (c *Indexes) free(view *state.View) int {
 	return int(budget) - int(view.MemoryUsed()) - c.bytes
 }
 
+// oldestFirst lists the slots by their last search. The caller holds mu, as for the next three.
+func (c *Indexes) oldestFirst() []*slot {
+	return slices.SortedFunc(maps.Values(c.slots), func(a, b *slot) int { return a.used.Compare(b.used) })
+}
+
+func (c *Indexes) drop(s *slot) {
+	s.giveUp()
+	c.bytes -= s.bytes
+	delete(c.slots, s.name)
+}
+
+// makeRoom tells whether the indexes may grow by so much, after dropping unused ones if need be.
+func (c *Indexes) makeRoom(view *state.View, bytes int) bool {
+	if bytes > c.free(view) {
+		for _, s := range c.oldestFirst() {
+			if bytes > c.free(view) && time.Since(s.used) > indexYields && s.outgrew == 0 && !s.updating.Load() {
+				c.drop(s)
+			}
+		}
+	}
+	return bytes <= c.free(view)
+}
+
+// mayIndex keeps a reader who names ever new members from building an index for each.
+func (c *Indexes) mayIndex(name slotName) bool {
+	members := 0
+	for other := range c.slots {
+		if other.board == name.board && other.member != "" {
+			members++
+		}
+	}
+	return name.member == "" || members < maxMemberIndexes
+}
+
 // slotFor returns nil if there is no room for the index.
 func (c *Indexes) slotFor(view *state.View, name slotName) *slot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.slots[name]
-	if size := bytesPerIndex + len(name.member); s == nil && size <= c.free(view) {
+	if size := bytesPerIndex + len(name.member); s == nil && c.mayIndex(name) && c.makeRoom(view, size) {
 		s = &slot{name: name, bytes: size}
 		s.ctx, s.giveUp = context.WithCancel(context.Background())
 		c.slots[name], c.bytes = s, c.bytes+size
@@ -225,7 +265,7 @@ func (c *Indexes) account(s *slot, view *state.View) {
 	}
 	empty := bytesPerIndex + len(s.name.member)
 	size := empty + s.index.bytes + s.index.words.Bytes
-	if s.at = s.index.at; size-s.bytes > max(0, c.free(view)) {
+	if s.at = s.index.at; size > s.bytes && !c.makeRoom(view, size-s.bytes) {
 		s.outgrew, s.at, size = size, journal.Position{}, empty
 		s.giveUp()
 	}
@@ -247,12 +287,10 @@ func (c *Indexes) Run(ctx context.Context, newest func() *state.View) {
 		}
 		c.mu.Lock()
 		view := newest()
-		for _, s := range slices.SortedFunc(maps.Values(c.slots), func(a, b *slot) int { return a.used.Compare(b.used) }) {
+		for _, s := range c.oldestFirst() {
 			mayFitNow := s.outgrew > 0 && c.free(view) > 2*s.outgrew
 			if ctx.Err() != nil || time.Since(s.used) > indexIdle || c.free(view) < 0 || s.isOutdated(view.Board(s.name.board)) || mayFitNow {
-				s.giveUp()
-				c.bytes -= s.bytes
-				delete(c.slots, s.name)
+				c.drop(s)
 			}
 		}
 		c.mu.Unlock()

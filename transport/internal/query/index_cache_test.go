@@ -92,6 +92,22 @@ func TestAnIndexGoesWhenMemoryIsShortOrItIsIdle(t *testing.T) {
 	})
 }
 
+func TestIndexesOfMembersAreFewAndYieldToOneInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, sized := rigOfFindings(t, 1800, 10), rigOfFindings(t, 1800, 10)
+		sized.expect(byIndex, aboutLeases)
+		for _, member := range []string{"a", "b", "c", "d"} {
+			r.expect(byIndex, `find {text: "lease" member: "`+member+`"}`)
+		}
+		r.expect(scanMemory, `find {text: "lease" member: "e"}`)
+		r.manage(`cluster_set {memory_budget_bytes: %d}`, r.machine.View().MemoryUsed()+sized.bytes()+r.bytes()/2)
+		time.Sleep(2 * indexYields)
+		if r.expect(byIndex, aboutLeases); len(r.indexes.slots) > maxMemberIndexes {
+			t.Error("no index had to yield")
+		}
+	})
+}
+
 func TestAnIndexGoesBeforeItKeepsMuchOfTheJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rigOfFindings(t, 10, 1)

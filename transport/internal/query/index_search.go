@@ -48,13 +48,15 @@ func (x *index) parts(all *records) []rank.Part {
 		}
 	}
 	parts := make([]rank.Part, len(x.documents))
-	for id, d := range x.documents {
-		switch {
+	for id := range x.documents {
+		switch d := &x.documents[id]; {
 		case !within[d.source] || d.flags&docRemoved != 0:
+		case d.flags&^docViewed == 0: // nearly all
+			parts[id] = rank.Searched
 		case d.flags&docArchived != 0:
 			all.archived++
 		case d.flags&docHidden != 0, d.flags&docCopy != 0 && within[d.cause]:
-		case d.flags&docTriggered != 0 && (x.withholds(scope, d) != (d.flags&docWithheld != 0) || d.flags&(docCauseDeleted|docWithheld) == docCauseDeleted):
+		case d.flags&docTriggered != 0 && (x.withholds(scope, *d) != (d.flags&docWithheld != 0) || d.flags&(docCauseDeleted|docWithheld) == docCauseDeleted):
 		case d.flags&docDemoted != 0:
 			parts[id] = rank.Searched | rank.Last
 		default:

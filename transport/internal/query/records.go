@@ -162,7 +162,7 @@ func (s *records) itemOf(e *boardpb.Entry) *boardpb.Lease {
 func refOf(e *boardpb.Entry) string { return e.Key + "@" + strconv.FormatUint(e.Version, 10) }
 
 // isDemoted tells the records that come after all others. If a rule in this file looks at another table or another key,
-// the index must learn of it in searchedTables or addEntry.
+// the index must learn of it from the board's journal or in addEntry.
 func (s *records) isDemoted(r record) bool { return s.isInvalidated(r) || s.isSuperseded(r) }
 
 func (s *records) isSuperseded(r record) bool {

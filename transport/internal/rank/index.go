@@ -86,11 +86,13 @@ const (
 // Search does what reading some documents of an index and Best would do. parts has one element for each document, and
 // is overwritten. order compares the ids of equal hits.
 func (r *Ranking) Search(x *Index, parts []Part, n int, order func(a, b int) int) []Hit {
-	for id, part := range parts {
-		if part != 0 {
-			r.Documents, r.words = r.Documents+1, r.words+int(x.lengths[id])
+	documents, length := 0, 0
+	for id, n := range x.lengths[:len(parts)] {
+		if parts[id] != 0 {
+			documents, length = documents+1, length+int(n)
 		}
 	}
+	r.Documents, r.words = documents, length
 	lists := make([][][]byte, len(r.documentsOf))
 	for stem, number := range r.query.terms {
 		for _, word := range append([]string{stem}, x.forms[stem]...) {

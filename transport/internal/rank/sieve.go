@@ -26,10 +26,13 @@ func mesh(word []byte) uint16 {
 
 func newSieve() *sieve {
 	s := new(sieve)
-	for i := range s.texts {
-		if classes[byte(i)] > upper { // only splitRun can tell what such a word is
-			s.texts[i] = 1
+	for first, class := range classes {
+		if class > upper { // only splitRun can tell what such a word is
+			s.texts[first] = 1
 		}
+	}
+	for n := len(classes); n < len(s.texts); n *= 2 { // whatever the second byte
+		copy(s.texts[n:], s.texts[:n])
 	}
 	return s
 }
