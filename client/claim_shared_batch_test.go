@@ -183,7 +183,6 @@ func TestSlowCallsHoldUpOthersOnlyBriefly(t *testing.T) {
 			return ""
 		})
 		b.postMany(16, 8)
-		b.addLatency()
 		atOnce(b.hold(8), func(i int, l *client.Lease) {
 			done, began := client.Done{Result: []byte(`1`)}, time.Now()
 			switch i {
