@@ -37,19 +37,31 @@ func (e *encoder) start(kind byte, board string) {
 	e.header = len(e.b)
 }
 
-// encoding is the bytes of a record so far. The frequent records chain its methods, which are inlined and keep it in registers.
+// encoding is the bytes of a record so far. The frequent records chain its methods, which keeps it in registers. Those are
+// not inlined: with a copy for each field, one record's code fills much of the processor's instruction cache.
 type encoding []byte
 
-func (b encoding) u64(v uint64) encoding   { return binary.AppendUvarint(b, v) }
-func (b encoding) i64(v int64) encoding    { return b.u64(uint64(v<<1 ^ v>>63)) }
-func (b encoding) bytes(s []byte) encoding { return append(b.u64(uint64(len(s))), s...) }
+//go:noinline
+func (b encoding) u64(v uint64) encoding { return binary.AppendUvarint(b, v) }
 
+//go:noinline
 func (b encoding) str(s string) encoding {
 	if s == "" {
 		return append(b, 0)
 	}
-	return append(b.u64(uint64(len(s))), s...)
+	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
+
+//go:noinline
+func (b encoding) flag(v bool) encoding {
+	if v {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
+
+func (b encoding) i64(v int64) encoding    { return b.u64(uint64(v<<1 ^ v>>63)) }
+func (b encoding) bytes(s []byte) encoding { return append(b.u64(uint64(len(s))), s...) }
 
 func (b encoding) strs(ss []string) encoding {
 	b = b.u64(uint64(len(ss)))
@@ -59,25 +71,12 @@ func (b encoding) strs(ss []string) encoding {
 	return b
 }
 
-func (b encoding) flag(v bool) encoding {
-	if v {
-		return append(b, 1)
-	}
-	return append(b, 0)
-}
-
-func (e *encoder) i64(v int64)      { e.u64(uint64(v<<1 ^ v>>63)) }
+func (e *encoder) u64(v uint64)     { e.b = e.b.u64(v) }
+func (e *encoder) i64(v int64)      { e.b = e.b.i64(v) }
+func (e *encoder) str(s string)     { e.b = e.b.str(s) }
 func (e *encoder) bytes(s []byte)   { e.b = e.b.bytes(s) }
 func (e *encoder) strs(ss []string) { e.b = e.b.strs(ss) }
 func (e *encoder) flag(v bool)      { e.b = e.b.flag(v) }
-
-// All other records call u64 and str, because a copy of their code for each field would crowd the processor's cache.
-//
-//go:noinline
-func (e *encoder) u64(v uint64) { e.b = e.b.u64(v) }
-
-//go:noinline
-func (e *encoder) str(s string) { e.b = e.b.str(s) }
 
 func (e *encoder) u64s(vs []uint64) {
 	e.u64(uint64(len(vs)))
