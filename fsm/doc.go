@@ -35,6 +35,6 @@
 //
 // Before a commit ends, fsm/internal/trigger compares its events with the triggers and posts their items.
 //
-// A work batch is one command whose steps each take a commit of their own: worker_batch.go runs them, and
+// A work batch is one command whose steps each take a rev of their own: worker_batch.go runs them, and
 // decode_batch.go reads them.
 package fsm

@@ -151,9 +151,9 @@ func newBoard(s *State, name string) *board {
 	for i, t := range tables {
 		b.tables[i] = t.create(s)
 	}
+	b.startJournal(s) // which gives these two tables hosts of their own
 	entryTable.on(b).keys, entryTable.on(b).part = b.keys, entriesOf
 	leaseTable.on(b).keys, leaseTable.on(b).part = b.keys, leaseOf
-	b.startJournal(s)
 	return b
 }
 

@@ -66,8 +66,7 @@ func (v *version[V]) forget() { v.older.Store(nil) }
 type Table[V any] struct {
 	*tableHost
 	records   map[string]*summed[V]
-	keys      *keyDirectory                // takes the place of records for entries and leases, which hold their own digests
-	part      func(*keyRecords) *Record[V] // of this table
+	part      func(*keyRecords) *Record[V] // of this table, if its host has keys
 	index     ordered.Tree[*Record[V]]
 	published Index[V] // empty after a change of the index
 	last      struct { // what was asked for last, or put: a command asks for it many times
@@ -82,12 +81,13 @@ type summed[V any] struct {
 	sum Sum
 }
 
-// tableHost is what a table reports to. Those without a journal share one, which keeps an empty board small.
+// tableHost is what a table uses of its state and its board. Those without a journal share one, which keeps an empty board small.
 type tableHost struct {
 	garbage *garbage
 	meter   *meter
 	journal *journal.Journal
 	name    journal.Table
+	keys    *keyDirectory // takes the place of records for entries and leases, which hold their own digests
 }
 
 // find is the record of a key in a table without a directory, or nil.

@@ -5,7 +5,9 @@ import "raftboard/internal/fsm/journal"
 // startJournal lets the tables that a search depends on note their changes.
 func (b *board) startJournal(s *State) {
 	b.journal = new(journal.Journal)
-	as := func(name journal.Table) *tableHost { return &tableHost{s.garbage, s.meter, b.journal, name} }
+	as := func(name journal.Table) *tableHost {
+		return &tableHost{garbage: s.garbage, meter: s.meter, journal: b.journal, name: name}
+	}
 	entryTable.on(b).tableHost, leaseTable.on(b).tableHost = as(journal.Entries), as(journal.Leases)
 	messageTable.on(b).tableHost, fileTable.on(b).tableHost = as(journal.Messages), as(journal.Files)
 	sparedTable.on(b).tableHost, markTable.on(b).tableHost = as(journal.Spared), as(journal.Invalidations)
