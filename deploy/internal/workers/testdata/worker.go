@@ -1,4 +1,4 @@
-// This program is the Go worker of the scenarios. Its arguments are its pattern and the seconds of its lease.
+// Package main is the Go worker of the scenarios. Its arguments are its pattern and the seconds of its lease.
 package main
 
 import (
