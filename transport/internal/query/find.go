@@ -186,7 +186,7 @@ func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch fun
 	}
 	x := s.index
 	defer x.release() // snippets of long texts take time
-	best = s.Search(x.words, x.parts(all), offset+limit, x.walkOrder)
+	best = s.Search(x.words, x.selection(all), offset+limit, x.walkOrder)
 	best = best[min(offset, len(best)):]
 	found := make([]record, len(best))
 	for place, hit := range best {

@@ -29,6 +29,9 @@ type index struct {
 	sources   []source
 	byName    map[string]uint32
 
+	everything rank.Selection // of the usual search, which has no pattern and no key scope
+	archived   int            // the messages that it leaves out
+
 	bytes, added, removed int
 }
 
@@ -158,7 +161,7 @@ func (u *update) refresh(name string, onlyVersions bool) {
 		}
 	}
 	for _, id := range was.documents {
-		u.documents[id].flags |= docRemoved // unless it is judged below
+		u.setFlags(id, u.documents[id].flags|docRemoved) // unless it is judged below
 	}
 	if kept := len(now); k.Live() {
 		u.sources[n].oldest = k.OldestVersion()
@@ -181,7 +184,7 @@ func (u *update) refresh(name string, onlyVersions bool) {
 	for _, id := range was.documents {
 		if flags := u.documents[id].flags; flags&docRemoved != 0 {
 			if u.removed += wordsPerDocument + u.words.Length(id); flags&docTriggered != 0 {
-				u.documents[id+1].flags = docRemoved
+				u.setFlags(id+1, docRemoved)
 				u.removed += wordsPerDocument + u.words.Length(id+1)
 			}
 		}
@@ -260,9 +263,20 @@ func (u *update) judge(id uint32, r record, searched bool) {
 	if e := r.entry; e.GetTriggered() {
 		flags |= docTriggered | flagIf(u.all.isCopy(e), docCopy) | flagIf(u.all.copiesDeleted(e), docCauseDeleted)
 		withheld := record{entry: new(state.KeyScope).Shown(e), replaced: r.replaced}
-		u.documents[id+1].flags = flags | docWithheld | flagIf(u.all.isDemoted(withheld), docDemoted)
+		u.setFlags(id+1, flags|docWithheld|flagIf(u.all.isDemoted(withheld), docDemoted))
 	}
-	u.documents[id].flags = flags | flagIf(u.all.isDemoted(r), docDemoted)
+	u.setFlags(id, flags|flagIf(u.all.isDemoted(r), docDemoted))
+}
+
+func (u *update) setFlags(id uint32, flags uint16) {
+	d := &u.documents[id]
+	if d.isArchived() {
+		u.archived--
+	}
+	if d.flags = flags; d.isArchived() {
+		u.archived++
+	}
+	u.everything.Set(u.words, id, d.part(true, false))
 }
 
 func flagIf(is bool, flag uint16) uint16 {

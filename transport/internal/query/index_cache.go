@@ -24,7 +24,7 @@ const (
 	indexYields      = time.Minute // after so long without a search, an index gives its memory to one that needs it
 	maxMemberIndexes = 4           // of one board
 
-	// Using an index takes a little time for every record of the board, so a search of less than this share of it scans.
+	// With a pattern, an index takes a little time for every record of the board, so a search of less than this share of it scans.
 	// A search also waits for an update only until that has read this share, or shortUpdateBytes.
 	narrowShare      = 16
 	shortUpdateBytes = 1 << 20
@@ -44,8 +44,8 @@ const (
 type Indexes struct {
 	Survives func(func() *boardpb.Result) *boardpb.Result // runs an update, and reports its panic
 
-	memory   uint64     // of the node; 0: not known
-	building sync.Mutex // lets one long update run at a time
+	memory   uint64        // of the node; 0: not known
+	building chan struct{} // lets one long update run at a time
 
 	mu       sync.Mutex
 	slots    map[slotName]*slot
@@ -80,7 +80,7 @@ type heldIndexKey struct{}
 
 // NewIndexes takes the memory of the node, or 0.
 func NewIndexes(memory uint64) *Indexes {
-	return &Indexes{memory: memory, slots: map[slotName]*slot{},
+	return &Indexes{memory: memory, building: make(chan struct{}, 1), slots: map[slotName]*slot{},
 		searches: map[string]uint64{byIndex: 0, scanNarrow: 0, scanBuilding: 0, scanMemory: 0, scanUnindexed: 0}}
 }
 
@@ -236,11 +236,16 @@ func (c *Indexes) update(s *slot, b *state.Board, newest func() *state.View, pro
 	defer s.held.Unlock()
 	everything, _ := state.ParsePattern("**")
 	u := update{index: &s.index, all: &records{b: b, pattern: everything}, scan: &scan{ctx: s.ctx, member: s.name.member}}
+	holdsTurn := false
 	left := max(shortUpdateBytes, int(b.Head().LiveBytes/narrowShare))
 	u.scan.eachTurn = func(spent int) {
 		if left >= 0 && left < spent {
 			proceed()
-			c.building.Lock()
+			select {
+			case c.building <- struct{}{}:
+				holdsTurn = true
+			case <-s.ctx.Done():
+			}
 		}
 		left -= spent
 		c.account(s, newest())
@@ -248,8 +253,8 @@ func (c *Indexes) update(s *slot, b *state.Board, newest func() *state.View, pro
 	if c.Survives(func() *boardpb.Result { u.run(); return nil }) != nil {
 		s.index.bytes = math.MaxInt / 4 // it never fits, so searches scan until its slot is idle
 	}
-	if left < 0 {
-		c.building.Unlock()
+	if holdsTurn {
+		<-c.building
 	}
 	if c.account(s, newest()); s.ctx.Err() != nil {
 		s.index = index{}

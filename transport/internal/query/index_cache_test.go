@@ -51,13 +51,13 @@ func TestABuildOutlastsItsCallerAndOthersScanMeanwhile(t *testing.T) {
 		if r.bytes() > 0 {
 			t.Error("a search that needs no index built one")
 		}
-		r.indexes.building.Lock() // as by the build for another board
+		r.indexes.building <- struct{}{} // as by the build for another board
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
 		r.indexes.Search(gone, r.machine.View, nil, r.request(aboutLeases), func(context.Context, *state.View) {})
 		r.expect(scanBuilding, aboutLeases)
 		r.do(`append {key: "findings/t7" value: '"a lease during the build"'}`)
-		r.indexes.building.Unlock()
+		<-r.indexes.building
 		synctest.Wait()
 		r.expect(byIndex, aboutLeases)
 		r.expect(byIndex, `find {text: "lease" pattern: "findings/t1*"}`)

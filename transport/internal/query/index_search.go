@@ -33,9 +33,13 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 	return r, false
 }
 
-// parts picks the documents that a walk would visit, and counts archived messages as it does.
-func (x *index) parts(all *records) []rank.Part {
+// selection picks the documents that a walk would visit, and counts archived messages as it does.
+func (x *index) selection(all *records) *rank.Selection {
 	keys, messages, files := all.has(boardpb.Surface_SURFACE_KV), all.has(boardpb.Surface_SURFACE_TRANSCRIPT), all.has(boardpb.Surface_SURFACE_FILE)
+	if keys && messages && files { // only a search of everything has those
+		all.archived += x.archived
+		return &x.everything
+	}
 	within, scope := make([]bool, len(x.sources)), all.b.Scope()
 	for i := range x.sources {
 		switch name := x.sources[i].name; {
@@ -47,23 +51,30 @@ func (x *index) parts(all *records) []rank.Part {
 			within[i] = all.pattern.Match(name) && (scope == nil || scope.Reaches(name))
 		}
 	}
-	parts := make([]rank.Part, len(x.documents))
+	selected := new(rank.Selection)
 	for id := range x.documents {
 		switch d := &x.documents[id]; {
-		case !within[d.source] || d.flags&docRemoved != 0:
-		case d.flags&^docViewed == 0: // nearly all
-			parts[id] = rank.Searched
-		case d.flags&docArchived != 0:
+		case !within[d.source]:
+		case d.isArchived():
 			all.archived++
-		case d.flags&docHidden != 0, d.flags&docCopy != 0 && within[d.cause]:
-		case d.flags&docTriggered != 0 && (x.withholds(scope, *d) != (d.flags&docWithheld != 0) || d.flags&(docCauseDeleted|docWithheld) == docCauseDeleted):
-		case d.flags&docDemoted != 0:
-			parts[id] = rank.Searched | rank.Last
 		default:
-			parts[id] = rank.Searched
+			selected.Set(x.words, uint32(id), d.part(within[d.cause], d.flags&docTriggered != 0 && x.withholds(scope, *d)))
 		}
 	}
-	return parts
+	return selected
+}
+
+func (d *document) isArchived() bool { return d.flags&(docArchived|docRemoved) == docArchived }
+
+// part is that of a document whose source is searched.
+func (d *document) part(causeSearched, causeWithheld bool) rank.Part {
+	switch f := d.flags; {
+	case f&(docRemoved|docHidden) != 0, f&docCopy != 0 && causeSearched, causeWithheld != (f&docWithheld != 0), f&(docCauseDeleted|docWithheld) == docCauseDeleted:
+		return 0
+	case f&docDemoted != 0:
+		return rank.Searched | rank.Last
+	}
+	return rank.Searched
 }
 
 // withholds tells whether a reader gets the input of a triggered item without what its cause says.
@@ -96,7 +107,7 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 	}
 	q.Ranker = func(_ func(func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
 		defer x.release()
-		within, parts := make([]bool, len(x.sources)), make([]rank.Part, len(x.documents))
+		within, selected := make([]bool, len(x.sources)), new(rank.Selection)
 		for n, text := range slices.Concat(q.Subscribe, q.Pinned) {
 			pattern, _ := state.ParsePattern(text) // the view has checked it
 			for i := range x.sources {
@@ -111,13 +122,13 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 				if d.flags&docTriggered != 0 && x.withholds(scope, d) {
 					id++
 				}
-				parts[id] = rank.Searched
+				selected.Set(x.words, uint32(id), rank.Searched)
 			}
 		}
 		newestFirst := func(a, b int) int {
 			return cmp.Or(cmp.Compare(x.documents[b].rev, x.documents[a].rev), x.walkOrder(b, a))
 		}
-		for _, hit := range s.Search(x.words, parts, most, newestFirst) {
+		for _, hit := range s.Search(x.words, selected, most, newestFirst) {
 			d := x.documents[hit.ID]
 			best = append(best, state.Ref{Key: x.sources[d.source].name, Number: d.version})
 		}

@@ -7,7 +7,7 @@ import (
 )
 
 // What an Index counts beyond the bytes of words and postings. A document's price includes its part of one tally.
-const bytesPerWord, bytesPerForm, bytesPerDocument = 88, 80, 24
+const bytesPerWord, bytesPerForm, bytesPerDocument = 88, 80, 32
 
 // An Index knows which documents have each word. It only grows. Many goroutines may search it while none adds to it.
 type Index struct {
@@ -26,11 +26,16 @@ type postings struct {
 	last int
 }
 
-// A tally is what one search notes of each document.
+// A tally is what one search notes. Between searches, its notes are zero.
 type tally struct {
-	counts []uint32
-	scores []float64
-	found  []uint32
+	notes          []note   // of each document
+	found, matched []uint32 // the documents that have the current term, and those that have any
+}
+
+type note struct {
+	score float64
+	count uint32 // of the current term
+	exact Part
 }
 
 // NewIndex returns an Index without documents.
@@ -83,16 +88,26 @@ const (
 	Searched                  // it counts
 )
 
-// Search does what reading some documents of an index and Best would do. parts has one element for each document, and
-// is overwritten. order compares the ids of equal hits.
-func (r *Ranking) Search(x *Index, parts []Part, n int, order func(a, b int) int) []Hit {
-	documents, length := 0, 0
-	for id, n := range x.lengths[:len(parts)] {
-		if parts[id] != 0 {
-			documents, length = documents+1, length+int(n)
-		}
+// A Selection says which part each document of an Index takes in a search.
+type Selection struct {
+	parts            []Part
+	documents, words int // that take any
+}
+
+// Set gives a document its part.
+func (s *Selection) Set(x *Index, id uint32, part Part) {
+	if int(id) >= len(s.parts) {
+		s.parts = append(s.parts, make([]Part, len(x.lengths)-len(s.parts))...)
 	}
-	r.Documents, r.words = documents, length
+	more := int(part/Searched) - int(s.parts[id]/Searched)
+	s.parts[id], s.documents, s.words = part, s.documents+more, s.words+more*int(x.lengths[id])
+}
+
+// Search does what reading the selected documents and Best would do. Its time grows with the matches, not with the index.
+// order compares the ids of equal hits.
+func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b int) int) []Hit {
+	parts := selected.parts
+	r.Documents, r.words = selected.documents, selected.words
 	lists := make([][][]byte, len(r.documentsOf))
 	for stem, number := range r.query.terms {
 		for _, word := range append([]string{stem}, x.forms[stem]...) {
@@ -102,39 +117,42 @@ func (r *Ranking) Search(x *Index, parts []Part, n int, order func(a, b int) int
 		}
 	}
 	t := x.tallies.Get().(*tally)
-	t.counts, t.scores = slices.Grow(t.counts[:0], len(parts))[:len(parts)], slices.Grow(t.scores[:0], len(parts))[:len(parts)]
+	t.notes, t.matched = slices.Grow(t.notes[:0], len(parts))[:len(parts)], t.matched[:0]
 	for term, words := range lists { // in the order in which Best adds them up
 		r.documentsOf[term] = t.count(words, parts)
 		weight, average := r.weight(term), float64(r.words)/float64(r.Documents)
 		for _, id := range t.found {
-			t.scores[id] += score(weight, float64(t.counts[id]), float64(x.lengths[id]), average)
-			if t.counts[id] = 0; !isVersioned(term) {
-				parts[id] |= exact
+			d := &t.notes[id]
+			if d.score == 0 {
+				t.matched = append(t.matched, id)
+			}
+			d.score += score(weight, float64(d.count), float64(x.lengths[id]), average)
+			if d.count = 0; !isVersioned(term) {
+				d.exact = exact
 			}
 		}
 	}
 	best := leaders{n: n, order: order}
-	for id, score := range t.scores {
-		if score > 0 {
-			r.Matches++
-			if hit := (Hit{id, score, uint64(parts[id]&(Last|exact) ^ exact)}); best.mayTake(hit) {
-				best.add(hit)
-			}
+	for _, id := range t.matched {
+		d := &t.notes[id]
+		if hit := (Hit{int(id), d.score, uint64(parts[id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {
+			best.add(hit)
 		}
+		*d = note{}
 	}
-	clear(t.scores)
+	r.Matches = len(t.matched)
 	x.tallies.Put(t)
 	return best.sorted()
 }
 
 // count finds the searched documents that have one of some words, and how often.
 func (t *tally) count(words [][]byte, parts []Part) (documents int) {
-	found, counts := t.found[:0], t.counts
+	found, notes := t.found[:0], t.notes
 	for _, gaps := range words {
 		for id := uint32(0); len(gaps) > 0; {
 			gap, size := binary.Uvarint(gaps)
-			if id, gaps = id+uint32(gap), gaps[size:]; parts[id] != 0 {
-				if counts[id]++; counts[id] == 1 {
+			if id, gaps = id+uint32(gap), gaps[size:]; int(id) < len(parts) && parts[id] != 0 {
+				if notes[id].count++; notes[id].count == 1 {
 					found = append(found, id)
 				}
 			}
