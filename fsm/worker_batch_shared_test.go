@@ -26,8 +26,16 @@ type sharingWalk struct {
 }
 
 // walkQuirks are what may keep steps from sharing. A walk has only a few, or nothing would ever share.
-// NEW stands for a new item, and OLD for a recent one.
+// NEW stands for a new item, OLD for a recent one, and HELD and ALSO for two that the next batch may complete.
 var walkQuirks = []string{
+	`enqueue {items {key: "NEW" value: "1" needs: "HELD" needs: "ALSO" priority: 0}}`,
+	`enqueue {items {key: "NEW" value: "1" after: "HELD" after: "ALSO" priority: 0}}`,
+	`enqueue {items {key: "NEW" value: "1" cites: "HELD"}} | retry_items {items {pattern: "claims/a/*" statuses: ITEM_STATUS_DONE}}`,
+	`trigger_add {name: "w" on: "claims/a/*" post: "claims/c/"} | trigger_add {name: "r" on: "results/w1/**" post: "claims/d/"} | results apart`,
+	`trigger_add {name: "f" on: "facts/*" post: "claims/c/"} | append {key: "facts/x" value: "1"}`,
+	`trigger_add {name: "p" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_PARKED} | fail | expire`,
+	`trigger_add {name: "s" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000} | fail`,
+	`trigger_add {name: "t" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_DONE} | enqueue {items {key: "NEW" value: "1" after: "claims/c/*"}}`,
 	`enqueue {items {key: "NEW" value: "1" needs: "OLD"}}`,
 	`enqueue {items {key: "NEW" value: "1" after: "claims/a/*"}}`,
 	`enqueue {items {key: "NEW" value: "1" after: "OLD"}}`,
@@ -113,13 +121,17 @@ func (w *sharingWalk) held() (held []*boardpb.Lease) {
 }
 
 func (w *sharingWalk) stir(quirk string) {
-	switch loop, held := w.oneOf(w.loops...), w.held(); {
+	loop, held, keys := w.oneOf(w.loops...), w.held(), []string{w.oldKey(), w.oldKey()}
+	for i := range min(len(held), len(keys)) {
+		keys[i] = held[i].Key
+	}
+	switch {
 	case strings.Contains(quirk, "{"):
-		w.send(w.command(strings.NewReplacer("OLD", w.oldKey(), "NEW", w.newKey()).Replace(quirk)+"%s", ""))
+		w.send(w.command(strings.NewReplacer("OLD", w.oldKey(), "NEW", w.newKey(), "HELD", keys[0], "ALSO", keys[1]).Replace(quirk)+"%s", ""))
 	case quirk == "wait":
 		w.asWorker(loop, `claim_next {pattern: %q wait_ms: 3000}`, w.pattern())
 	case quirk == "wait by name":
-		w.asWorker(loop, `claim {key: %q wait_ms: 3000}`, w.oldKey())
+		w.asWorker(loop, `claim {key: %q wait_ms: 3000}`, w.oneOf(w.oldKey(), keys[0]))
 	case quirk == "wait for news":
 		w.asWorker(loop, `file_wait {watch: "lease:claims/a/*" wait_ms: 3000 stay: true}`)
 	case quirk == "election":
@@ -212,12 +224,15 @@ func TestStepsThatShareACommitAnswerAndStoreTheSame(t *testing.T) {
 	walkSharedCommits(t, 4*len(walkQuirks))
 }
 
-func TestStepsShareACommitUnderRetentionRulesCountsAndWaits(t *testing.T) {
+func TestStepsShareACommitUnderRetentionRulesCountsWaitsAndOtherTriggers(t *testing.T) {
 	const n = 10
 	r := newTextRig(t, MaxLevel)
 	r.must(`set {key: "claims/first" value: "1"}`)
 	r.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED keep_done: 2}}}`)
 	r.must(`queue_set {pattern: "claims/a/*" max_running: %d}`, n)
+	r.must(`trigger_add {name: "s" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_STALLED stalled_for_ms: 60000}`)
+	r.must(`trigger_add {name: "p" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_PARKED}`)
+	r.must(`trigger_add {name: "d" on: "claims/b/*" post: "claims/c/" event: TRIGGER_EVENT_DONE}`)
 	for i := range 3 * n {
 		r.must(`set {key: "claims/a/%d" value: "1"}`, i)
 	}

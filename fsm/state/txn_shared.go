@@ -29,7 +29,7 @@ func (x *Txn) leasesOfStep() []stagedChange[*boardpb.Lease] {
 func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 	o, owner := step.GetComplete(), x.Loop(cmp.Or(step.Loop, loop))
 	switch {
-	case x.changed == 0 && !x.commitsOnlyStore(),
+	case x.changed == 0 && !x.commitsOnlyStore(), x.mayFire(step),
 		owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE || len(owner.Untold) > 0,
 		!x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)): // only a commit prices what was staged
 		return false
@@ -47,8 +47,18 @@ func (x *Txn) commitsOnlyStore() bool {
 	b := x.b
 	return x.AtLevel(Level5) && !x.AnyDue() && !x.Unsettled() && (b.retentionPutOff || !b.schema.Retains()) &&
 		(b.rules.empty() || x.T() >= x.s.cluster.GraceUntilMs) && // during the grace, a grant can make the deadline of a rate due
-		!x.HasTriggers() && b.firingBytes+b.wanted.news.Len()+b.wanted.uneven+b.lineage.ancestry.unused.Len() == 0 &&
+		b.firingBytes+b.wanted.news.Len()+b.wanted.uneven+b.lineage.ancestry.unused.Len() == 0 &&
 		b.tombs.Len() <= b.maxTombstones() && b.lineage.runs.unused.Len() <= maxUnusedRuns
+}
+
+// mayFire tells whether a step may make a trigger post an item.
+func (x *Txn) mayFire(step *boardpb.WorkStep) bool {
+	const onWrite = boardpb.TriggerEvent_TRIGGER_EVENT_WRITE
+	if !x.HasTriggers() || step.GetClaimNext() != nil {
+		return false
+	}
+	o := step.GetComplete()
+	return o == nil || len(x.TriggersOn(onDone, o.Key))+len(x.TriggersOn(onWrite, cmp.Or(o.ResultsKey, o.Key))) > 0
 }
 
 // anyAwaited tells whether a claim may be waiting for room under one of the rules.
@@ -94,14 +104,17 @@ func (x *Txn) discardSteps() {
 }
 
 // PutOffRetention runs some steps of a batch, and lets the done items that they push out become due only afterwards,
-// so that one commit removes them all. A board that may need their room, as its triggers can, removes them after each step.
+// so that one commit removes them all. A board that may need their room, as it can for the items of triggers,
+// removes them after each step.
 func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
-	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && b.triggers.count == 0 && !s.RetentionDue(name) {
+	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && b.firingBytes == 0 && !s.RetentionDue(name) {
 		need := 0
 		for _, step := range steps {
 			need += stepBytes + len(step.GetComplete().GetResult())
 		}
-		b.retentionPutOff = s.BeginTxn(name, nil).HasRoom(uint64(need))
+		x := s.BeginTxn(name, nil)
+		mayFire := x.HasTriggers() && (x.AnyDue() || x.Unsettled() || slices.ContainsFunc(steps, x.mayFire)) // an expiry can park an item
+		b.retentionPutOff = !mayFire && x.HasRoom(uint64(need))
 		defer func() {
 			b.retentionPutOff = false
 			s.followRetention(b)
