@@ -32,7 +32,7 @@ var walkQuirks = []string{
 	`enqueue {items {key: "NEW" value: "1" after: "HELD" after: "ALSO" priority: 0}}`,
 	`enqueue {items {key: "NEW" value: "1" cites: "HELD"}} | retry_items {items {pattern: "claims/a/*" statuses: ITEM_STATUS_DONE}}`,
 	`trigger_add {name: "w" on: "claims/a/*" post: "claims/c/"} | trigger_add {name: "r" on: "results/w1/**" post: "claims/d/"} | results apart`,
-	`trigger_add {name: "f" on: "facts/*" post: "claims/c/"} | append {key: "facts/x" value: "1"}`,
+	`trigger_add {name: "f" on: "claims/f/*" post: "claims/c/"} | set {key: "claims/f/NEW" value: "1"}`,
 	`trigger_add {name: "p" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_PARKED} | fail | expire`,
 	`trigger_add {name: "s" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000} | fail`,
 	`trigger_add {name: "t" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_DONE} | enqueue {items {key: "NEW" value: "1" after: "claims/c/*"}}`,
@@ -58,10 +58,16 @@ var walkQuirks = []string{
 
 func newSharingWalk(t *testing.T, seed uint64) *sharingWalk {
 	w := &sharingWalk{textRig: newTextRig(t, MaxLevel), dice: rand.New(rand.NewPCG(seed, 67))}
+	w.begin(w.oneOf("", "", "keep_done: 3", "keep_done_ms: 1000"),
+		w.oneOf("", "", "", "max_board_bytes: 400000", "history_versions: 1", "lease_states: 2", "max_changes: 20", "max_tombstones: 1"))
+	w.quirks = strings.Split(walkQuirks[seed%uint64(len(walkQuirks))]+" | "+w.oneOf(walkQuirks...), " | ")
+	return w
+}
+
+func (w *sharingWalk) begin(retention, settings string) {
 	w.must(`set {key: "claims/first" value: "1"}`)
 	w.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED %s}
-		namespaces {pattern: "results/*/**" mode: MODE_OWNED} %s}}`, w.oneOf("", "", "keep_done: 3", "keep_done_ms: 1000"),
-		w.oneOf("", "", "", "max_board_bytes: 400000", "history_versions: 1", "lease_states: 2", "max_changes: 20", "max_tombstones: 1"))
+		namespaces {pattern: "results/*/**" mode: MODE_OWNED} %s}}`, retention, settings)
 	for slot := range 6 {
 		c := w.command(`loop_open {ttl_ms: 600000 process {slot: %d worker_id: "id%d" pattern: "claims/**" policy {slots: 3}}}`, slot%3, slot/3)
 		w.loops = append(w.loops, w.do(on("w1", "", 0, c)).Loop)
@@ -72,8 +78,6 @@ func newSharingWalk(t *testing.T, seed uint64) *sharingWalk {
 	for i, f := range []*FSM{w.fsm, w.apart} {
 		f.opts.Served = func(more []state.Served) { w.served[i] = append(w.served[i], more...) }
 	}
-	w.quirks = strings.Split(walkQuirks[seed%uint64(len(walkQuirks))]+" | "+w.oneOf(walkQuirks...), " | ")
-	return w
 }
 
 func (w *sharingWalk) oneOf(texts ...string) string { return texts[w.dice.IntN(len(texts))] }
@@ -87,7 +91,7 @@ func (w *sharingWalk) sometimes(quirk string, n int) bool {
 	return slices.Contains(w.quirks, quirk) && w.dice.IntN(n) == 0
 }
 
-func (w *sharingWalk) send(c *boardpb.Command) {
+func (w *sharingWalk) send(c *boardpb.Command) *boardpb.Result {
 	entry := w.entry(c)
 	got, want := w.fsm.Apply(entry).(*Applied).Results[0], w.apart.Apply(entry).(*Applied).Results[0]
 	a, b := w.fsm.View(), w.apart.View()
@@ -103,6 +107,7 @@ func (w *sharingWalk) send(c *boardpb.Command) {
 		w.t.Fatalf("with %q, the states differ after %.3000v", w.quirks, c)
 	}
 	w.served = [2][]state.Served{}
+	return got
 }
 
 func (w *sharingWalk) asWorker(loop, format string, args ...any) {
@@ -243,17 +248,96 @@ func TestStepsShareACommitUnderRetentionRulesCountsWaitsAndOtherTriggers(t *test
 		r.do(on("w1", loop, 0, r.command(`report {attempts {key: %q generation: 1 counts {name: "usd" value: 1}}}`, got.Key)))
 		steps = append(steps, stepOf(loop, &boardpb.Complete{Key: got.Key, Generation: 1, Next: &boardpb.ClaimNext{Pattern: "claims/a/*"}}))
 	}
-	c, m := on("w1", loop, 2, batchOf(steps...)), machineOf(r.restored())
-	m.state.Begin(r.index+1, 1, 0)
-	m.steps.Begin(m.state.BeginTxn(c.Board, c))
-	m.state.PutOffRetention(c.Board, steps, func() {
-		if ran := m.commitSteps(loop, steps, make([]*boardpb.Result, n)); ran != n {
-			t.Errorf("%d of %d steps shared the first commit", ran, n)
-		}
-	})
+	c := on("w1", loop, 2, batchOf(steps...))
+	if ran := stepsOfFirstCommit(r, c); ran != n {
+		t.Errorf("%d of %d steps shared the first commit", ran, n)
+	}
 	before := r.board().Rev()
 	r.do(c)
 	if done, revs := r.board().Counts()[0].Done, r.board().Rev()-before; done != 2 || revs != n+1 {
 		t.Errorf("%d done items are left after %d revs; want 2, after a rev for each step and one that removes the others", done, revs)
+	}
+}
+
+// stepsOfFirstCommit begins a batch on a copy of the state.
+func stepsOfFirstCommit(r textRig, c *boardpb.Command) (ran int) {
+	m, steps := machineOf(r.restored()), c.GetWorkBatch().Steps
+	m.state.Begin(r.index+1, r.fsm.View().Term(), 0)
+	m.steps.Begin(m.state.BeginTxn(c.Board, c))
+	m.state.PutOffRetention(c.Board, steps, func() { ran = m.commitSteps(c.Loop, steps, make([]*boardpb.Result, len(steps))) })
+	return ran
+}
+
+// The conditions of sharing overlap, and a walk seldom meets one alone. Here the items 1 to 4 are held, and each of four
+// steps completes one and claims the next of 5 to 8. "#" stands for their prefix.
+func TestStepsThatShareACommitStopAtEachCondition(t *testing.T) {
+	const trigger = `trigger_add {name: "t" post: "claims/c/" `
+	for name, c := range map[string]struct {
+		settings, item3, item6 string
+		then                   string // commands before the batch; "holder" sends one from the items' loop, and "w1" from another
+		step3                  string
+		want                   int
+	}{
+		"nothing":                  {want: 4},
+		"a dependent":              {then: `enqueue {items {key: "claims/b/1" value: "1" needs: "#3"}}`, want: 2},
+		"a prerequisite":           {item3: `needs: "claims/first"`, want: 2},
+		"a prerequisite of a next": {item6: `needs: "claims/first"`, want: 2},
+		"a step after them":        {then: `enqueue {items {key: "claims/b/1" value: "1" after: "#2*"}}`, want: 2},
+		"a step after all":         {then: `enqueue {items {key: "claims/b/1" value: "1" after: "#*"}}`, want: 4},
+		"a full history":           {settings: `history_versions: 1`, want: 1},
+		"a history that fills":     {settings: `history_versions: 2`, then: `holder set {key: "#3" value: "3" generation: 1 overwrite: true}`, want: 2},
+		"a source of its input":    {item3: `cites: "claims/first"`, want: 3},
+		"a citation":               {step3: `cites: "claims/first"`, want: 2},
+		"a new result key":         {step3: `results_key: "results/w1/x"`, want: 4},
+		"an old result key":        {then: `w1 set {key: "results/w1/x" value: "1"}`, step3: `results_key: "results/w1/x"`, want: 2},
+		"little room":              {settings: `max_board_bytes: 65536`, want: 3},
+		"a wait by name":           {then: `w1 claim {key: "#3" wait_ms: 9000}`, want: 2},
+		"a wait for news":          {then: `w1 file_wait {watch: "lease:claims/b/*" wait_ms: 9000 stay: true}`, want: 1},
+		"a wait under its rule":    {then: `queue_set {pattern: "#3*" max_running: 1} | w1 claim_next {pattern: "#3*" wait_ms: 9000}`, want: 2},
+		"a wait under the next's":  {then: `queue_set {pattern: "#6*" max_running: 1} | w1 claim_next {pattern: "#60*" wait_ms: 9000}`, want: 2},
+		"a fair rule":              {then: `queue_set {pattern: "claims/**" fair: true}`, want: 1},
+		"a queue that finishes":    {then: `queue_set {pattern: "#2*" open: true} | queue_set {pattern: "#2*" open: false}`, want: 2},
+		"a rule in the grace":      {then: `queue_set {pattern: "#*" rate {count: 3 per_ms: 1}} | election`, want: 1},
+		"a trigger on done":        {then: trigger + `on: "#3" event: TRIGGER_EVENT_DONE}`, want: 2},
+		"a trigger on the item":    {then: trigger + `on: "#3"}`, want: 2},
+		"a trigger on the result":  {then: trigger + `on: "results/w1/*"}`, step3: `results_key: "results/w1/x"`, want: 2},
+		"too many tombstones": {settings: `max_tombstones: 1`, want: 1,
+			then: `w1 txn {ops {set {key: "results/w1/x" value: "1"}} ops {set {key: "results/w1/y" value: "1"}}} | ` +
+				`w1 txn {ops {delete {key: "results/w1/x" if_version: 1}} ops {delete {key: "results/w1/y" if_version: 1}}}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := &sharingWalk{textRig: newTextRig(t, MaxLevel), dice: rand.New(rand.NewPCG(0, 0))}
+			w.begin("", c.settings)
+			loop := w.loops[0]
+			w.asWorker(loop, `claim {key: "claims/first"}`)
+			w.asWorker(loop, `complete {key: "claims/first" generation: 1}`)
+			var steps []*boardpb.WorkStep
+			for n := 1; n <= 8; n++ {
+				w.send(w.command(`enqueue {items {key: "claims/a/%d" value: "1" %s}}`, n, map[int]string{3: c.item3, 6: c.item6}[n]))
+				if n <= 4 {
+					w.asWorker(loop, `claim {key: "claims/a/%d"}`, n)
+					step := w.command(`complete {key: "claims/a/%d" generation: 1 result: "2" next {pattern: "claims/a/*"} %s}`, n, map[int]string{3: c.step3}[n])
+					steps = append(steps, stepOf(loop, step.GetComplete()))
+				}
+			}
+			for text := range strings.SplitSeq(strings.ReplaceAll(c.then, "#", "claims/a/"), " | ") {
+				if own, is := strings.CutPrefix(text, "w1 "); is {
+					w.asWorker(w.loops[1], "%s", own)
+				} else if own, is := strings.CutPrefix(text, "holder "); is {
+					w.asWorker(loop, "%s", own)
+				} else {
+					w.stir(text)
+				}
+			}
+			batch := on("w1", loop, 1, batchOf(steps...))
+			if ran := stepsOfFirstCommit(w.textRig, batch); ran != c.want {
+				t.Errorf("%d steps shared the first commit, want %d", ran, c.want)
+			}
+			for _, r := range w.send(batch).Results {
+				if r.Outcome != boardpb.Outcome_OUTCOME_OK {
+					t.Error(r)
+				}
+			}
+		})
 	}
 }
