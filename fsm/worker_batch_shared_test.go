@@ -282,7 +282,7 @@ func TestStepsThatShareACommitStopAtEachCondition(t *testing.T) {
 		"a dependent":              {then: `enqueue {items {key: "claims/b/1" value: "1" needs: "#3"}}`, want: 2},
 		"a prerequisite":           {item3: `needs: "claims/first"`, want: 2},
 		"a prerequisite of a next": {item6: `needs: "claims/first"`, want: 2},
-		"a step after them":        {then: `enqueue {items {key: "claims/b/1" value: "1" after: "#2*"}}`, want: 2},
+		"a step after them":        {then: `enqueue {items {key: "claims/b/1" value: "1" after: "#3*"}}`, want: 2},
 		"a step after all":         {then: `enqueue {items {key: "claims/b/1" value: "1" after: "#*"}}`, want: 4},
 		"a full history":           {settings: `history_versions: 1`, want: 1},
 		"a history that fills":     {settings: `history_versions: 2`, then: `holder set {key: "#3" value: "3" generation: 1 overwrite: true}`, want: 2},
@@ -301,6 +301,8 @@ func TestStepsThatShareACommitStopAtEachCondition(t *testing.T) {
 		"a trigger on done":        {then: trigger + `on: "#3" event: TRIGGER_EVENT_DONE}`, want: 2},
 		"a trigger on the item":    {then: trigger + `on: "#3"}`, want: 2},
 		"a trigger on the result":  {then: trigger + `on: "results/w1/*"}`, step3: `results_key: "results/w1/x"`, want: 2},
+		"a watched pattern that runs empty and fills again": {want: 2, then: trigger + `on: "#1*" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000} | ` +
+			`enqueue {items {key: "#10" value: "1" after: "#3*"}}`},
 		"too many tombstones": {settings: `max_tombstones: 1`, want: 1,
 			then: `w1 txn {ops {set {key: "results/w1/x" value: "1"}} ops {set {key: "results/w1/y" value: "1"}}} | ` +
 				`w1 txn {ops {delete {key: "results/w1/x" if_version: 1}} ops {delete {key: "results/w1/y" if_version: 1}}}`},
@@ -339,5 +341,24 @@ func TestStepsThatShareACommitStopAtEachCondition(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestRetentionMakesRoomAfterEachStepThatFiresATrigger(t *testing.T) {
+	const n = 4
+	r := newTextRig(t, MaxLevel)
+	r.must(`set {key: "claims/first" value: "1"}`)
+	r.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED keep_done: 1}}}`)
+	r.must(`trigger_add {name: "w" on: "claims/a/*" post: "claims/c/"}`)
+	for i := range n {
+		r.must(`set {key: "claims/a/%d" value: "1"}`, i)
+	}
+	loop := r.open("w1", "n")
+	var steps []*boardpb.WorkStep
+	for _, got := range r.do(on("w1", loop, 1, claimsOf(n, "claims/a/*"))).Results {
+		steps = append(steps, stepOf(loop, &boardpb.Complete{Key: got.Key, Generation: 1, Result: []byte("2")}))
+	}
+	if got := r.do(on("w1", loop, 2, batchOf(steps...))).Results; got[3].Rev != got[2].Rev+2 {
+		t.Errorf("no removal lies between the revs %d and %d of the last two steps", got[2].Rev, got[3].Rev)
 	}
 }

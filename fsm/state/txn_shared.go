@@ -39,7 +39,13 @@ func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 	l, k := x.Lease(o.Key), x.Key(o.Key)
 	return isHeld(l) && l.Generation == o.Generation && leaseTable.staged(x).lookup(o.Key) == nil && l.Dependents == 0 && !hasLineage(l) &&
 		k.Live() && len(k.versions) < x.b.maxHistory() && len(o.Cites)+len(o.Attachments) == 0 && (o.ResultsKey == "" || x.Key(o.ResultsKey) == nil) &&
-		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key))
+		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key)) && !x.mayUnblockFollowers(o.Key)
+}
+
+// mayUnblockFollowers tells whether an item may be the last that another comes after. The clock of a trigger on stalls
+// must see it if its pattern was without work until then.
+func (x *Txn) mayUnblockFollowers(key string) bool {
+	return x.b.after.followed > 0 && slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= 1 })
 }
 
 // commitsOnlyStore tells that nothing on the board goes on with each commit, or looks at each one's events.
