@@ -2,12 +2,11 @@ package rank
 
 import (
 	"encoding/binary"
-	"slices"
-	"sync"
+	"math/bits"
 )
 
-// What an Index counts beyond the bytes of words and postings. A document's price includes its part of one tally.
-const bytesPerWord, bytesPerForm, bytesPerDocument = 88, 80, 32
+// What an Index counts beyond the bytes of words and postings.
+const bytesPerWord, bytesPerForm, bytesPerDocument = 88, 80, 8
 
 // An Index knows which documents have each word. It only grows. Many goroutines may search it while none adds to it.
 type Index struct {
@@ -17,7 +16,6 @@ type Index struct {
 	words    map[string]*postings
 	forms    map[string][]string // by stem: the other words that have it, or that add a version to it
 	lengths  []uint32            // of each document
-	tallies  *sync.Pool
 }
 
 // postings has a varint for each occurrence of a word: how many documents lie between it and the one before.
@@ -26,10 +24,20 @@ type postings struct {
 	last int
 }
 
-// A tally is what one search notes. Between searches, its notes are zero.
-type tally struct {
-	notes          []note   // of each document
-	found, matched []uint32 // the documents that have the current term, and those that have any
+// A cursor is what is left of a word's postings, behind the document id.
+type cursor struct {
+	gaps []byte
+	id   int
+}
+
+// A search scores so many documents at a time, whose notes stay in the processor's cache.
+const blockDocuments = 1024
+
+// A block is what a search notes of the documents from one on.
+type block struct {
+	from           int
+	notes          []note
+	found, matched []int32 // the notes that have the current term, and those that have any
 }
 
 type note struct {
@@ -40,7 +48,7 @@ type note struct {
 
 // NewIndex returns an Index without documents.
 func NewIndex() *Index {
-	x := &Index{words: map[string]*postings{}, forms: map[string][]string{}, tallies: &sync.Pool{New: func() any { return new(tally) }}}
+	x := &Index{words: map[string]*postings{}, forms: map[string][]string{}}
 	x.splitter.each = func(word []byte, _ int) {
 		p := x.words[string(word)]
 		if p == nil {
@@ -88,7 +96,8 @@ const (
 	Searched                  // it counts
 )
 
-// A Selection says which part each document of an Index takes in a search.
+// A Selection says which part each document of an Index takes in a search. Unless it is empty, it must be set for each
+// document that the Index gets later.
 type Selection struct {
 	parts            []Part
 	documents, words int // that take any
@@ -103,61 +112,87 @@ func (s *Selection) Set(x *Index, id uint32, part Part) {
 	s.parts[id], s.documents, s.words = part, s.documents+more, s.words+more*int(x.lengths[id])
 }
 
-// Search does what reading the selected documents and Best would do. Its time grows with the matches, not with the index.
-// order compares the ids of equal hits.
+// Search does what reading the selected documents and Best would do. order compares the ids of equal hits.
 func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b int) int) []Hit {
 	parts := selected.parts
 	r.Documents, r.words = selected.documents, selected.words
-	lists := make([][][]byte, len(r.documentsOf))
+	if r.Documents == 0 {
+		return nil
+	}
+	lists, cursors := make([][]cursor, len(r.documentsOf)), 0
 	for stem, number := range r.query.terms {
 		for _, word := range append([]string{stem}, x.forms[stem]...) {
 			if term := r.query.termOf([]byte(word)); term&^1 == number && x.words[word] != nil {
-				lists[term] = append(lists[term], x.words[word].gaps)
+				lists[term], cursors = append(lists[term], cursor{gaps: x.words[word].gaps}), cursors+1
 			}
 		}
 	}
-	t := x.tallies.Get().(*tally)
-	t.notes, t.matched = slices.Grow(t.notes[:0], len(parts))[:len(parts)], t.matched[:0]
-	for term, words := range lists { // in the order in which Best adds them up
-		r.documentsOf[term] = t.count(words, parts)
-		weight, average := r.weight(term), float64(r.words)/float64(r.Documents)
-		for _, id := range t.found {
-			d := &t.notes[id]
-			if d.score == 0 {
-				t.matched = append(t.matched, id)
-			}
-			d.score += score(weight, float64(d.count), float64(x.lengths[id]), average)
-			if d.count = 0; !isVersioned(term) {
-				d.exact = exact
-			}
-		}
+	weights, seen, average := make([]float64, len(lists)), make([]uint64, len(parts)/64+1), float64(r.words)/float64(r.Documents)
+	for term, words := range lists {
+		r.documentsOf[term] = countDocuments(words, parts, seen)
+		weights[term] = r.weight(term)
 	}
 	best := leaders{n: n, order: order}
-	for _, id := range t.matched {
-		d := &t.notes[id]
-		if hit := (Hit{int(id), d.score, uint64(parts[id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {
-			best.add(hit)
-		}
-		*d = note{}
-	}
-	r.Matches = len(t.matched)
-	x.tallies.Put(t)
-	return best.sorted()
-}
-
-// count finds the searched documents that have one of some words, and how often.
-func (t *tally) count(words [][]byte, parts []Part) (documents int) {
-	found, notes := t.found[:0], t.notes
-	for _, gaps := range words {
-		for id := uint32(0); len(gaps) > 0; {
-			gap, size := binary.Uvarint(gaps)
-			if id, gaps = id+uint32(gap), gaps[size:]; int(id) < len(parts) && parts[id] != 0 {
-				if notes[id].count++; notes[id].count == 1 {
-					found = append(found, id)
+	b := block{notes: make([]note, max(blockDocuments, cursors))} // each block looks at every cursor
+	for ; b.from < len(parts); b.from, b.matched = b.from+len(b.notes), b.matched[:0] {
+		for term, words := range lists { // in the order in which Best adds them up
+			for _, i := range b.count(words, parts) {
+				d := &b.notes[i]
+				if d.score == 0 {
+					b.matched = append(b.matched, i)
+				}
+				d.score += score(weights[term], float64(d.count), float64(x.lengths[b.from+int(i)]), average)
+				if d.count = 0; !isVersioned(term) {
+					d.exact = exact
 				}
 			}
 		}
+		for _, i := range b.matched {
+			id, d := b.from+int(i), &b.notes[i]
+			if hit := (Hit{id, d.score, uint64(parts[id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {
+				best.add(hit)
+			}
+			*d = note{}
+		}
+		r.Matches += len(b.matched)
 	}
-	t.found = found
-	return len(found)
+	return best.sorted()
+}
+
+// countDocuments counts the searched documents that have one of some words. seen has a bit for each, and is zero before and after.
+func countDocuments(words []cursor, parts []Part, seen []uint64) (n int) {
+	for _, word := range words {
+		for id, gaps := uint64(0), word.gaps; len(gaps) > 0; {
+			gap, size := binary.Uvarint(gaps)
+			id, gaps = id+gap, gaps[size:]
+			seen[id/64] |= uint64(parts[id]/Searched) << (id % 64)
+		}
+	}
+	for _, some := range seen {
+		n += bits.OnesCount64(some)
+	}
+	clear(seen)
+	return n
+}
+
+// count notes how often the searched documents of the block have one of some words, and moves the cursors past the block.
+func (b *block) count(words []cursor, parts []Part) (found []int32) {
+	found = b.found[:0]
+	for w, at := range words {
+		for len(at.gaps) > 0 {
+			gap, size := binary.Uvarint(at.gaps)
+			i := at.id + int(gap) - b.from
+			if i >= len(b.notes) {
+				break
+			}
+			if at = (cursor{at.gaps[size:], b.from + i}); parts[at.id] != 0 {
+				if b.notes[i].count++; b.notes[i].count == 1 {
+					found = append(found, int32(i))
+				}
+			}
+		}
+		words[w] = at
+	}
+	b.found = found
+	return found
 }
