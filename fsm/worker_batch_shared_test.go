@@ -362,3 +362,34 @@ func TestRetentionMakesRoomAfterEachStepThatFiresATrigger(t *testing.T) {
 		t.Errorf("no removal lies between the revs %d and %d of the last two steps", got[2].Rev, got[3].Rev)
 	}
 }
+
+func TestAnItemThatABatchUnblocksHearsOfTheInputsThatItPushedOut(t *testing.T) {
+	for name, c := range map[string]struct {
+		waitsFor string
+		last     proto.Message
+	}{
+		"after a completion": {`after: "claims/b/*"`, &boardpb.Complete{Key: "claims/b/1", Generation: 1}},
+		"after a failure":    {`after: "claims/b/*"`, &boardpb.Fail{Key: "claims/b/1", Generation: 1, Park: true}},
+		"a prerequisite":     {`needs: "claims/b/1"`, &boardpb.Complete{Key: "claims/b/1", Generation: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newTextRig(t, MaxLevel)
+			r.must(`set {key: "claims/b/1" value: "1"}`)
+			r.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED keep_done: 4}}}`)
+			loop := r.open("w1", "n")
+			var steps []*boardpb.WorkStep
+			for _, key := range strings.Fields("a/1 a/2 a/3 c/1 c/2 c/3") {
+				r.must(`set {key: "claims/%s" value: "1"}`, key)
+				steps = append(steps, stepOf(loop, &boardpb.Complete{Key: "claims/" + key, Generation: 1}))
+			}
+			r.do(on("w1", loop, 1, claimsOf(7, "claims/**")))
+			r.must(`enqueue {items {key: "claims/report" value: "1" after: "claims/a/*" %s}}`, c.waitsFor)
+			r.do(on("w1", r.open("w1", "idle"), 1, r.command(`claim_next {pattern: "claims/report" wait_ms: 9000}`)))
+			r.do(on("w1", loop, 2, batchOf(steps[:3]...)))
+			r.do(on("w1", loop, 3, batchOf(append(steps[3:], stepOf(loop, c.last))...)))
+			if l := r.board().Lease("claims/report"); l.GetLineage().GetGaps().GetGone() != 2 {
+				t.Errorf("it was not granted with 2 inputs gone: %v", l)
+			}
+		})
+	}
+}

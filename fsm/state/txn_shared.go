@@ -37,15 +37,16 @@ func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 		return step.GetClaimNext() != nil && (!step.Joins || x.b.budgets == 0)
 	}
 	l, k := x.Lease(o.Key), x.Key(o.Key)
-	return isHeld(l) && l.Generation == o.Generation && leaseTable.staged(x).lookup(o.Key) == nil && l.Dependents == 0 && !hasLineage(l) &&
+	return isHeld(l) && l.Generation == o.Generation && leaseTable.staged(x).lookup(o.Key) == nil && !hasLineage(l) &&
 		k.Live() && len(k.versions) < x.b.maxHistory() && len(o.Cites)+len(o.Attachments) == 0 && (o.ResultsKey == "" || x.Key(o.ResultsKey) == nil) &&
-		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key)) && !x.mayUnblockFollowers(o.Key)
+		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key)) && !x.mayUnblock(o.Key, 1)
 }
 
-// mayUnblockFollowers tells whether an item may be the last that another comes after. The clock of a trigger on stalls
-// must see it if its pattern was without work until then.
-func (x *Txn) mayUnblockFollowers(key string) bool {
-	return x.b.after.followed > 0 && slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= 1 })
+// mayUnblock tells whether the end of an item, as one of so many, may make another ready. The clock of a trigger on stalls
+// must see it if its pattern was without work until then. The board must be settled.
+func (x *Txn) mayUnblock(key string, ending int) bool {
+	return x.Lease(key).GetDependents() > 0 || x.b.after.followed > 0 &&
+		slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= ending })
 }
 
 // commitsOnlyStore tells that nothing on the board goes on with each commit, or looks at each one's events.
@@ -109,9 +110,21 @@ func (x *Txn) discardSteps() {
 	x.b.taken, x.earlier = x.b.taken[:0], earlierSteps{}
 }
 
+// needsPromptRetention tells whether some steps may post the item of a trigger, which needs room, or unblock one that
+// comes after others, whose grant says how many of them are gone.
+func (x *Txn) needsPromptRetention(steps []*boardpb.WorkStep) bool {
+	followed := x.b.after.followed > 0
+	if !followed && !x.HasTriggers() {
+		return false
+	}
+	return x.AnyDue() || x.Unsettled() || slices.ContainsFunc(steps, func(step *boardpb.WorkStep) bool {
+		key := cmp.Or(step.GetComplete().GetKey(), step.GetFail().GetKey(), step.GetRelease().GetKey())
+		return x.mayFire(step) || followed && CheckKey(key) == "" && x.mayUnblock(key, len(steps))
+	})
+}
+
 // PutOffRetention runs some steps of a batch, and lets the done items that they push out become due only afterwards,
-// so that one commit removes them all. A board that may need their room, as it can for the items of triggers,
-// removes them after each step.
+// so that one commit removes them all. A board that may need their room removes them after each step.
 func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
 	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && b.firingBytes == 0 && !s.RetentionDue(name) {
 		need := 0
@@ -119,8 +132,7 @@ func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func
 			need += stepBytes + len(step.GetComplete().GetResult())
 		}
 		x := s.BeginTxn(name, nil)
-		mayFire := x.HasTriggers() && (x.AnyDue() || x.Unsettled() || slices.ContainsFunc(steps, x.mayFire)) // an expiry can park an item
-		b.retentionPutOff = !mayFire && x.HasRoom(uint64(need))
+		b.retentionPutOff = !x.needsPromptRetention(steps) && x.HasRoom(uint64(need))
 		defer func() {
 			b.retentionPutOff = false
 			s.followRetention(b)
