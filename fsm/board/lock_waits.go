@@ -32,7 +32,7 @@ func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found 
 		return len(found) < limit
 	})
 	if len(found) > 0 || !x.AnyLockAwaited() || holdsPathLock(x) {
-		return found
+		return nameWholeLine(x, keys, found)
 	}
 	for _, key := range keys {
 		x.LockWaitsAround(key, func(wanted string, w *boardpb.Wait) bool {
@@ -45,7 +45,7 @@ func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found 
 			break
 		}
 	}
-	return found
+	return nameWholeLine(x, keys, found)
 }
 
 // eachOverlapping calls each for the locks on, above and below some keys, until it answers false.
