@@ -42,8 +42,8 @@ func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key)) && !x.mayUnblock(o.Key, 1)
 }
 
-// mayUnblock tells whether the end of an item, as one of so many, may make another ready. The clock of a trigger on stalls
-// must see it if its pattern was without work until then. The board must be settled.
+// mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included.
+// A shared commit would hide from a trigger on stalls that its pattern had no work until then. The board must be settled.
 func (x *Txn) mayUnblock(key string, ending int) bool {
 	return x.Lease(key).GetDependents() > 0 || x.b.after.followed > 0 &&
 		slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= ending })
@@ -110,8 +110,8 @@ func (x *Txn) discardSteps() {
 	x.b.taken, x.earlier = x.b.taken[:0], earlierSteps{}
 }
 
-// needsPromptRetention tells whether some steps may post the item of a trigger, which needs room, or unblock one that
-// comes after others, whose grant says how many of them are gone.
+// needsPromptRetention tells whether retention must run after each of some steps. If one fires a trigger, the new item
+// may need the room. If one unblocks an item that comes after others, its grant must say how many inputs are gone.
 func (x *Txn) needsPromptRetention(steps []*boardpb.WorkStep) bool {
 	followed := x.b.after.followed > 0
 	if !followed && !x.HasTriggers() {

@@ -24,7 +24,7 @@ type postings struct {
 	last int
 }
 
-// A cursor is what is left of a word's postings, behind the document id.
+// A cursor has the unread postings of a word, and the id of the last document that it has read.
 type cursor struct {
 	gaps []byte
 	id   int
@@ -33,7 +33,7 @@ type cursor struct {
 // A search scores so many documents at a time, whose notes stay in the processor's cache.
 const blockDocuments = 1024
 
-// A block is what a search notes of the documents from one on.
+// A block has the scores of consecutive documents. from is the id of the first.
 type block struct {
 	from           int
 	notes          []note
