@@ -40,6 +40,9 @@ func TestEveryCommandHasASummaryAnExampleAndANarrowHelp(t *testing.T) {
 		if !strings.Contains(c.Example, c.CommandPath()) {
 			t.Errorf("%s: the example %q does not show the command", c.CommandPath(), c.Example)
 		}
+		if c.HasParent() && !strings.HasPrefix(helpOf(c), c.Short+"\n\nExamples:\n") {
+			t.Errorf("%s: the help does not begin with the purpose and the examples", c.CommandPath())
+		}
 		if c.Run != nil || c.RunE == nil {
 			t.Errorf("%s must have RunE only", c.CommandPath())
 		}
@@ -50,6 +53,27 @@ func TestEveryCommandHasASummaryAnExampleAndANarrowHelp(t *testing.T) {
 			if utf8.RuneCountInString(line) > 100 {
 				t.Errorf("%s: this line is wider than 100 columns: %s", c.CommandPath(), line)
 			}
+		}
+	}
+}
+
+func TestRaftboardAlonePrintsOneScreen(t *testing.T) {
+	t.Parallel()
+	out, _, status := raftboard(t, t.TempDir(), nil)
+	// The command line and the next prompt take two of the 24 lines.
+	if !regexp.MustCompile(`^(.{0,80}\n){1,22}$`).MatchString(out) || status != 0 {
+		t.Errorf("exit code %d, or this does not fit 80 columns and 22 lines:\n%s", status, out)
+	}
+	if !regexp.MustCompile(`(?s)raftboard dev.*raftboard work .*\n  results .*raftboard --help`).MatchString(out) {
+		t.Errorf("the quick start, the commands or the way to all of them is missing in:\n%s", out)
+	}
+}
+
+func TestLogWithAKeySuggestsLogs(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{"log claims/a": "raftboard logs?", "log -f claims/a": "raftboard logs?", "log covert": "raftboard log convert?", "node claims/a": "raftboard node --help"} {
+		if _, said, status := raftboard(t, t.TempDir(), nil, strings.Fields(line)...); status != 2 || !strings.Contains(said, "hint: "+want) {
+			t.Errorf("%s exits with %d and says %q, want 2 and the hint %q", line, status, said, want)
 		}
 	}
 }

@@ -40,9 +40,11 @@ func (a *app) root() *cobra.Command {
 		Use:     "raftboard",
 		Version: version(),
 		Short:   "A replicated blackboard for agents and workers on several machines",
-		Long: `A board holds keys, work queues, messages and files, and numbers its commits with a rev. A worker
-holds an item by a lease, which expires unless it is renewed. Each grant of a lease has a higher
-generation, which shuts out earlier holders. A loop is the session that holds a process's leases.`,
+		Long: `A board holds keys, work queues, messages and files. Each change to it has a number, its rev.
+You post items to a queue. A worker claims an item, and runs your command for it: the job.
+The claim gives the worker a lease, which expires unless the worker renews it. Each new lease on an
+item has a higher number, its generation, so the board can refuse the result of an earlier holder.
+A loop is the session that holds one process's leases.`,
 		Example: `raftboard post claims/hello '"world"'
 raftboard work 'claims/*' --until-empty -- tr a-z A-Z
 raftboard results 'claims/*'`,
@@ -50,7 +52,7 @@ raftboard results 'claims/*'`,
 		SilenceErrors:     true,
 		PersistentPreRunE: a.console.Prepare,
 		Args:              cobra.NoArgs,
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE:              manual.Overview,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true, DisableDefaultCmd: true},
 	}
 	root.SetIn(a.console.Stdin)

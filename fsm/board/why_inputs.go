@@ -18,7 +18,7 @@ func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 		rows = append(rows, WhyRow{What: "input", About: gap})
 	}
 	if entry := l.Lineage.GetSparedFor(); entry != "" {
-		rows = append(rows, WhyRow{What: "kept", About: "retention spares its files for a step that comes after " + entry})
+		rows = append(rows, WhyRow{What: "kept", About: "retention keeps its files for an item that comes after " + entry})
 	}
 	return rows
 }

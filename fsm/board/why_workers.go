@@ -24,7 +24,7 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	crew := attempts.Crew{Board: b}
 	if !crew.Serves(l.Key) && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
-		return []WhyRow{{What: "unserved", About: "no worker serves it", Wording: hint.New("{work $key}", l.Key)}}
+		return []WhyRow{{What: "unserved", About: "no worker serves it", Wording: hint.New("{work $key -- CMD}", l.Key)}}
 	}
 	b.Workers(func(w *boardpb.Loop) {
 		if len(rows) == whyWaiting || !matches(w.Process.Pattern, l.Key) || !l.MayGoTo(w.Principal) {

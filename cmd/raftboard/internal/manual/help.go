@@ -40,21 +40,35 @@ func Help(cmd *cobra.Command, _ []string) {
 	if cli.OnlyGroups(cmd) {
 		usage = cmd.CommandPath() + " COMMAND [ARGUMENTS] [FLAGS]"
 	}
-	cmd.Printf("%s\n\nUsage:\n  %s\n", cmd.Short, usage)
+	cmd.Printf("%s\n\nExamples:\n%s\n\nUsage:\n  %s\n", cmd.Short, indent(cmd.Example, "  "), usage)
 	if cmd.Long != "" {
 		cmd.Printf("\n%s\n", fill(cmd.Long, helpWidth))
 	}
 	if below := cli.Subcommands(cmd); len(below) > 0 {
 		listCommands(cmd, "Commands", below)
 	}
-	cmd.Printf("\nExamples:\n%s\n", indent(cmd.Example, "  "))
 	listFlags(cmd, "Flags", cmd.NonInheritedFlags())
 	cmd.Print("\n\"raftboard --help\" lists the global flags, such as -b, -o, --as and --loop, and the exit codes.\n")
 }
 
+// Overview prints the quick start and the everyday commands. It fits a terminal of 80 columns and 24 lines.
+func Overview(root *cobra.Command, _ []string) error {
+	quickStart(root)
+	root.Print("\nCommon commands:\n")
+	for _, c := range commandsNamed(root, "dev post work results why logs retry append search get mcp status") {
+		root.Printf("  %-8s %s\n", c.Name(), c.Short)
+	}
+	root.Print("\n\"raftboard --help\" lists all commands. \"raftboard COMMAND --help\" explains one.\n")
+	return nil
+}
+
+func quickStart(root *cobra.Command) {
+	root.Printf("%s\n\nTo try it, run \"raftboard dev\", and paste this into a second terminal:\n%s\n", root.Short, indent(root.Example, "  "))
+}
+
 func rootHelp(root *cobra.Command) {
-	root.Printf("%s\n\nUsage:\n  raftboard COMMAND [ARGUMENTS] [FLAGS]\n  raftboard COMMAND --help\n\n%s\n", root.Short, fill(root.Long, helpWidth))
-	root.Printf("\nTo try it, run \"raftboard dev\", and paste this into a second terminal:\n%s\n", indent(root.Example, "  "))
+	quickStart(root)
+	root.Printf("\nUsage:\n  raftboard COMMAND [ARGUMENTS] [FLAGS]\n  raftboard COMMAND --help\n\n%s\n", fill(root.Long, helpWidth))
 	for _, s := range sections(root) {
 		listCommands(root, s.title, s.commands)
 	}
@@ -85,14 +99,17 @@ func sections(root *cobra.Command) (all []section) {
 		{"Operate a cluster", "status serve invite node token cert snapshot attachments recover log bench"},
 		{"Set up this tool", "version completion"},
 	} {
-		one := section{title: s[0]}
-		for name := range strings.FieldsSeq(s[1]) {
-			i := slices.IndexFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == name })
-			one.commands = append(one.commands, root.Commands()[i])
-		}
-		all = append(all, one)
+		all = append(all, section{s[0], commandsNamed(root, s[1])})
 	}
 	return all
+}
+
+func commandsNamed(root *cobra.Command, names string) (commands []*cobra.Command) {
+	for name := range strings.FieldsSeq(names) {
+		i := slices.IndexFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == name })
+		commands = append(commands, root.Commands()[i])
+	}
+	return commands
 }
 
 func listCommands(out *cobra.Command, title string, commands []*cobra.Command) {

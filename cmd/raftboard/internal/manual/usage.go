@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -49,12 +50,22 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 			}
 		}
 	}
-	return cmd.CommandPath() + " --help"
+	return cmp.Or(pluralHint(cmd), cmd.CommandPath()+" --help")
+}
+
+// pluralHint leads from a group of commands to the command with the same name and an s, as from log to logs, or is "".
+func pluralHint(group *cobra.Command) string {
+	for _, c := range group.Root().Commands() {
+		if cli.OnlyGroups(group) && c.CommandPath() == group.CommandPath()+"s" {
+			return c.CommandPath() + "?"
+		}
+	}
+	return ""
 }
 
 // FlagError leads to the flag that was meant.
 func FlagError(cmd *cobra.Command, err error) error {
-	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
+	hint := cmp.Or(pluralHint(cmd), cmd.CommandPath()+" --help   (values that begin with - come after --)")
 	if typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
 		if meant := meantFlag(cmd, typed); meant != "" {
 			hint = meant + "?   " + cmd.CommandPath() + " --help"

@@ -34,7 +34,7 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 
 // phaseCommand groups the verbs of phases.
 func (a *app) phaseCommand() *cobra.Command {
-	return cli.Noun(cli.Verb{Use: "phase", Short: "Split a long job into stages, each with a lock and its own data",
+	return cli.Noun(cli.Verb{Use: "phase", Short: "Split a long project into stages, each with a lock and its own data",
 		Long: `A phase's data is a JSON object. Writes to different top-level keys merge. A phase can start once
 the phases that it needs are completed.`,
 		Example: `raftboard phase define research

@@ -21,7 +21,7 @@ import (
 func (a *app) demoCommand() *cobra.Command {
 	o := demo.Options{}
 	var interactive bool
-	c := cli.Leaf(cli.Verb{Use: "demo", Short: "Watch a local cluster finish a job while nodes and workers fail",
+	c := cli.Leaf(cli.Verb{Use: "demo", Short: "Watch a local cluster finish a queue while nodes and workers fail",
 		Long: `The demo kills the leader, kills a worker, and pauses another past its lease. It exits with 0 only
 if nothing was lost or done twice, a late write was refused, and the totals match.`,
 		Example: `raftboard demo

@@ -47,8 +47,8 @@ func (a *app) standingsCommand() *cobra.Command {
 	var atRev uint64
 	q := &wirepb.StandingsQuery{Quorum: &wirepb.Quorum{}}
 	c := cli.Leaf(cli.Verb{Use: "standings", Short: "Show which proposals have enough support",
-		Long: `A topic is carried when enough agents propose or support it with grounds. An !object >N with grounds
-cancels the support of message N.`,
+		Long: `A topic is carried when enough agents propose or support it. A !support counts only if it cites a
+message as grounds, with ^N. An !object >N with grounds cancels the support of message N.`,
 		Example: `raftboard transcript post '!propose #cache add a cache' --as ann
 raftboard transcript post '!support #cache ^1 it halves the load' --as bob
 raftboard transcript standings`,

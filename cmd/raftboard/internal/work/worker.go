@@ -40,8 +40,8 @@ func (a *app) workerCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue",
 		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
-exits with 0, its stdout is the result; one that is too large parks the item. Otherwise the item is
-retried, and after its last attempt it is parked: set aside until "raftboard retry". If CMD runs
+exits with 0, its stdout is the result. Otherwise the item is retried, and after its last attempt it
+is parked: set aside until "raftboard retry". A result that is too large parks it at once. If CMD runs
 "raftboard release --retry-after 30s", the item comes back later without using an attempt. With
 --pause-worker instead, this worker rests and the others take over.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
@@ -54,8 +54,9 @@ there. What it leaves in $RAFTBOARD_OUT is attached to the result. Output that c
 on this machine, and a later attempt stores it without running CMD again. While the store is down,
 that uses no attempt. Except with --git, --time-limit includes the transfers.
 
-For one coding agent on each item: raftboard work 'claims/*' --require-finish -- claude -p
-The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
+To start one coding agent for each item, run:
+  raftboard work 'claims/*' --require-finish -- claude -p
+The agent reads a prompt with the item, and must complete it with bb_finish. Its output is
 only logged, and an exit without a completion fails the attempt. The item of a trigger only reports
 an event, so say with --instruction what the agent should do about it.
 
