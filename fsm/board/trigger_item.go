@@ -5,6 +5,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/fsm/triggercause"
 )
 
 // originSample is how many items of a loop are looked at for the origin of its work.
@@ -96,7 +97,7 @@ func deletedCause(x *state.Txn, origin state.Origin) string {
 	if origin.Cause == "" || !x.AtLevel(state.Level5) {
 		return ""
 	}
-	if cause, _ := state.ParseRef(origin.Cause); cause.Kind == state.RefKey && state.CauseWasDeleted(x.Key(cause.Key), x.Space(cause.Key), cause.Number) {
+	if cause, _ := state.ParseRef(origin.Cause); cause.Kind == state.RefKey && triggercause.WasDeleted(x.Key(cause.Key), x.Space(cause.Key), cause.Number) {
 		return refOf(cause.Key, cause.Number)
 	}
 	return ""

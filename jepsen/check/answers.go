@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/paidwork"
 )
 
 // mostAttempts is how often one logical write may be tried at a version (SPEC KV-7).
@@ -68,7 +69,7 @@ func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP
 	}
 	say := func(f Finding) { found = append(found, f.of(op.ID)) }
 	switch {
-	case len(done) > 1 && (op.Kind == history.Keepalive || op.Kind == history.Report || overHTTP && op.Kind == history.Renew): // a retry has no identity: doing it twice is doing it once
+	case len(done) > 1 && (op.Kind == history.Keepalive || op.Kind == paidwork.Report || overHTTP && op.Kind == history.Renew): // a retry has no identity: doing it twice is doing it once
 		if op.Outcome == history.Failed {
 			say(violation("R3", "a %s that was answered %s was done", op.Kind, op.Result.Answer).at(done[0].Index))
 		}

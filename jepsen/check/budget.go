@@ -8,12 +8,7 @@ import (
 	"strings"
 
 	"raftboard/jepsen/history"
-)
-
-// The states that show that a run put budgets and fair turns to the test.
-const (
-	HeldByBudget State = "claim held back by a spent budget"
-	TookTurns    State = "grant while another group waited for its turn"
+	"raftboard/jepsen/internal/paidwork"
 )
 
 // budget follows the only budget of a rule. The workload gives it no window, never removes it, and reports whole numbers.
@@ -44,10 +39,10 @@ func (q *queueModel) count(r *history.Applied) {
 
 // checkSums is Q18: a read of a budget has every count that was acknowledged before it began, and none that was sent after it ended.
 func (q *queueModel) checkSums(ops []history.Op) (found []Finding) {
-	reports := slices.DeleteFunc(slices.Clone(ops), func(op history.Op) bool { return op.Kind != history.Report })
+	reports := slices.DeleteFunc(slices.Clone(ops), func(op history.Op) bool { return op.Kind != paidwork.Report })
 	for _, rule := range q.rules {
 		for _, read := range ops {
-			if read.Kind != history.ReadBudget || read.Outcome != history.OK || read.Key != rule.pattern || rule.budget == nil {
+			if read.Kind != paidwork.ReadBudget || read.Outcome != history.OK || read.Key != rule.pattern || rule.budget == nil {
 				continue
 			}
 			var least, most float64
@@ -88,7 +83,7 @@ func (q *queueModel) checkTurn(r *history.Applied, rule *queueRule, granted *que
 			q.report(r, violation("Q19", "%s was granted while %d items of its group ran, although it was the turn of %s with %d", granted.key, running[own], other, running[other]))
 		}
 		rule.overtaken[overtaking{own, other}] = true
-		q.met[TookTurns]++
+		q.met[paidwork.TookTurns]++
 	}
 	maps.DeleteFunc(rule.overtaken, func(o overtaking, _ bool) bool { return o.waiting == own })
 }

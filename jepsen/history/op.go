@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/internal/paidwork"
 )
 
 // Kind is what an operation asks for.
@@ -50,9 +51,6 @@ const (
 	Edit     Kind = "edit"
 	QueueSet Kind = "queue_set"
 
-	Report     Kind = "report" // of what an attempt has cost
-	ReadBudget Kind = "read_budget"
-
 	GetAtLeast Kind = "get_at_least" // of any node, once it shows a rev
 	GetStale   Kind = "get_stale"    // of any node, at once
 
@@ -86,7 +84,7 @@ const (
 // Reads says that an operation leaves nothing behind.
 func (k Kind) Reads() bool {
 	switch k {
-	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox, ReadBudget:
+	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox, paidwork.ReadBudget:
 		return true
 	}
 	return false

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/paidwork"
 )
 
 //go:embed *.html
@@ -317,8 +318,8 @@ func stateWords() map[check.State]string {
 		check.Served:             "a claim waited on the board, and got an item",
 		check.HeldByPause:        "only a pause kept a claim from an item",
 		check.HeldByLimit:        "only a running limit kept a claim from an item",
-		check.HeldByBudget:       "only a spent budget kept a claim from an item",
-		check.TookTurns:          "a fair rule chose between groups",
+		paidwork.HeldByBudget:    "only a spent budget kept a claim from an item",
+		paidwork.TookTurns:       "a fair rule chose between groups",
 		check.HeldByRate:         "only a rate kept a claim from an item",
 		check.RateOverElection:   "a new leader began while a rate allowed no further grant",
 		check.HeldForAssignee:    "only its assignee kept a claim from an item",

@@ -7,6 +7,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/paidwork"
 )
 
 // paidItems have a namespace of their own, because fair turns need a segment for the team.
@@ -44,7 +45,7 @@ func (s *script) pay() {
 func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 	ctx, cancel := context.WithTimeout(s.hard, callPatience)
 	defer cancel()
-	rec := s.env.Log.Begin(history.Op{Client: name, Kind: history.ReadBudget, Board: s.env.Board, Key: paidItems})
+	rec := s.env.Log.Begin(history.Op{Client: name, Kind: paidwork.ReadBudget, Board: s.env.Board, Key: paidItems})
 	got, _, err := c.Board(s.env.Board).Rules(ctx, paidItems, client.ReadOptions{})
 	sum := 0.0
 	for _, row := range got.GetRules() {
@@ -61,7 +62,7 @@ func (p *process) reportCost(ctx context.Context, lease heldLease, total int) {
 	attempt := &boardpb.AttemptReport{Key: lease.Key(), Generation: lease.Generation(), Counts: []*boardpb.Count{{Name: "usd", Value: float64(total)}}}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: []*boardpb.AttemptReport{attempt}}}}
 	for p.lane != nil && p.lane.paid && !p.crashed && ctx.Err() == nil {
-		if _, err := p.send(ctx, p.c, history.Op{Client: p.name, Kind: history.Report, Key: lease.Key()}, cmd, shortly(p.dice)); err == nil {
+		if _, err := p.send(ctx, p.c, history.Op{Client: p.name, Kind: paidwork.Report, Key: lease.Key()}, cmd, shortly(p.dice)); err == nil {
 			return
 		}
 		p.pauseBriefly(ctx)

@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/fsm/triggercause"
 )
 
 const (
@@ -69,7 +70,7 @@ func deletedCause(b *state.Board, e *boardpb.Entry) (cause state.Ref, deleted bo
 		return cause, false
 	}
 	cause, _ = state.ParseRef(e.Cites[0])
-	return cause, cause.Kind == state.RefKey && state.CauseWasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
+	return cause, cause.Kind == state.RefKey && triggercause.WasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
 }
 
 // gapsWithFeeders adds the unfinished feeders of a step to its stored gaps. The item may be nil.
