@@ -36,10 +36,10 @@ from ._results import Removed
 from ._rules import Budget, Rate, Rule
 from ._search import Hit, Hits
 from ._steering import Steered
+from ._summary import Stuck, WorkSummary
 from ._trace import Citation, Trace
 from ._triggers import Trigger, TriggerChange
 from ._watch import AsyncWatch
-from ._worker import Stuck, WorkSummary
 
 __all__ = [
     "Agent",

@@ -15,7 +15,8 @@ from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._records import Object, Result, millis
-from ._worker import Flag, WorkSummary, some
+from ._summary import WorkSummary
+from ._worker import Flag, some
 
 
 class BatchCalls(QueueCalls):

@@ -7,9 +7,10 @@ from functools import partial
 from typing import Any
 
 from ._causes import StopWork, postponement
+from ._claiming import Claim
 from ._engine import now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
-from ._holding import Claim, Hold, failure_reason, retry_delay
+from ._holding import Hold, failure_reason, retry_delay
 from ._postponing import release_for
 from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports

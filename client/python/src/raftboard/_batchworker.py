@@ -9,9 +9,10 @@ from typing import Any
 
 from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
 from ._causes import RetryAfter, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
+from ._claiming import ChainedClaim, Claim
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
-from ._holding import ChainedClaim, Claim, Hold, warn_of_inputs, writes_under
+from ._holding import Hold, warn_of_inputs, writes_under
 from ._jobagent import as_agent
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease

@@ -17,8 +17,9 @@ from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
 from ._steps import run_step
+from ._summary import WorkSummary
 from ._watch import AsyncWatch
-from ._worker import Flag, Worker, WorkSummary
+from ._worker import Flag, Worker
 
 P = ParamSpec("P")
 T = TypeVar("T")

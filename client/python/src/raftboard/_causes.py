@@ -19,7 +19,7 @@ FILES_RETRY_AFTER = 30.0
 
 
 class StopWork(Exception):
-    """Raise this for a fault of the worker. The item keeps its attempt, and `work` raises it again."""
+    """Raise this for a fault of the worker. The attempt does not count, and `work` raises it again."""
 
 
 class Permanent(Exception):

@@ -1,60 +1,41 @@
-"""Getting, renewing and giving back leases on the engine, where a caller's cancellation cannot cut it short."""
+"""Renewing and ending a lease on the engine, where a caller's cancellation cannot cut it short."""
 
 import asyncio
 import math
-import secrets
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, asynccontextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
-from ._causes import Permanent, StopWork, describe, is_clean_exit, is_interruption, postponement
-from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
+from ._causes import Permanent, StopWork, describe, postponement
+from ._engine import log, now
 from ._errors import (
     HALTS,
     Error,
     LeaseLost,
     RateLimited,
     Unavailable,
-    UnknownOutcome,
-    needs_new_node,
     unless_node_lacks,
 )
 from ._journal import Journal
 from ._origin import writes_for
-from ._postponing import NOT_PAUSED, plainer_release, release_for
-from ._presence import Slot
+from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports
-from ._session import Request, Session, get, post
+from ._session import Request, Session, post
 from ._workspace import Workspace
 
 if TYPE_CHECKING:
     from ._jobagent import JobAgent
 
-MAX_WAIT = 600.0  # Of one request.
-CLEANUP_TIME = 60.0
-MAX_PASSED_OVER_PAUSE = 2.0  # The reason may go away sooner than the board expects.
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
 # How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 keeps the limit that the lease has.
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
-
-# A claim does not wait on after these outcomes with these fields.
-FINAL_ANSWERS = (
-    ("not_ready", "cancelled"),
-    ("not_ready", "assigned"),
-    ("not_ready", "deadlock"),
-    ("timeout", "finished"),
-    ("timeout", "left_to_other_slots"),
-)
-
-# With these fields, a worker's claim does not wait in line although the queue has items.
-PASSED_OVER = ("left_to_others", "backing_off", "riding_out")
 
 Cause = TypeVar("Cause", bound=BaseException | None)
 
@@ -350,320 +331,3 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         for hold, how in endings:
             await hold.stop(how)
     return answer
-
-
-class Claim:
-    """One attempt to get leases, and all that it leaves on the board."""
-
-    route = "claims"
-
-    def __init__(self, session: Session, **body: object) -> None:
-        self.session, self.body = session, body
-        self.answer: Object = {}
-        self.holds: list[Hold] = []
-        self.delivered = False  # The user's code has got the leases, so the attempt counts.
-        self._refused_release: LeaseLost | None = None
-        self._refused_delay: Error | None = None
-        self._asking: asyncio.Task[None] | None = None
-        self._unanswered: Request | None = None
-        self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
-        self.slot: Slot | None = None  # Of the worker that claims.
-        self.left_leases = False  # A lease that is no longer among `holds` may still be in the slot's loop.
-        self.was_agent = False  # A job has acted in the slot's loop, so no other job may get that.
-        self.needs_loop = False  # Closing the slot's loop could end an attempt, such as a detached one.
-        self._slot_loop = self.nonce = ""
-        self._closing = asyncio.Lock()  # A worker that is interrupted closes the claims of its other threads.
-
-    @asynccontextmanager
-    async def scope(self, run: Runner) -> AsyncIterator[None]:
-        """Give back what is left when the block ends. This alone runs in the caller's thread."""
-        cause: BaseException | None = None
-        try:
-            yield
-        except BaseException as error:
-            cause = error
-            if self.delivered and self.session.engine is engine():
-                for hold in self.holds:
-                    if not (hold.ended or hold.journal.to_stderr):
-                        hold.log_cause(error)
-            raise
-        finally:
-            loss = None
-            if self.session.engine is engine():  # A forked child leaves its parent's leases alone.
-                losses = (hold.loss() for hold in self.holds if not (hold.ended_elsewhere or hold.reported))
-                loss = next(filter(None, losses), None)
-                closing = self.session.clean_up(self.close(cause))
-                unreachable = isinstance(cause, Unavailable) and cause.code != "store_unavailable"
-                if not (unreachable or isinstance(cause, GeneratorExit)):
-                    hurried = loss or (cause and postponement(cause) is None)
-                    await run(linger(closing, PARTING_TIME if hurried else self.session.config.timeout))
-                if self._refused_delay:  # The caller would otherwise believe that the item waits.
-                    raise self._refused_delay
-        loss = loss or self._refused_release
-        if loss:
-            raise loss
-
-    async def acquire(self, wait: float = 0) -> None:
-        """Ask, and if that fails, wait in line."""
-        if not wait >= 0:
-            raise ValueError("wait must be 0 or more seconds")
-        deadline, failures = now() + wait, 0
-        self._asking = asyncio.create_task(self._ask())
-        await asyncio.shield(self._asking)  # `close` needs the answer.
-        while self._worth_waiting and (left := deadline - now()) > 0:
-            if self.slot and self.answer.get("field") in PASSED_OVER:
-                self.slot.presence.hear(self.answer)
-                await self.pause()
-                failures = 0
-            try:
-                await self._wait(min(left, MAX_WAIT))
-            except Error as error:
-                if not self._waits_on_after(error):
-                    raise
-                if error.code != "limit_waits":
-                    await self._close_loop()
-            if self._worth_waiting:
-                await asyncio.sleep(min(backoff(failures), deadline - now()))
-                failures += 1
-        await asyncio.gather(*(hold.start() for hold in self.holds))
-
-    async def pause(self) -> None:
-        await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
-
-    @property
-    def left_to_other_slots(self) -> bool:
-        return self.answer.get("field") == "left_to_other_slots"
-
-    def _waits_on_after(self, error: Error) -> bool:
-        return isinstance(error, LeaseLost) or error.code in ("limit_waits", "loop_ended")
-
-    @property
-    def _worth_waiting(self) -> bool:
-        outcome = self.answer["outcome"]
-        return not self.holds and outcome != "done" and (outcome, self.answer.get("field")) not in FINAL_ANSWERS
-
-    async def _ask(self) -> None:
-        while True:
-            try:
-                with needs_new_node():
-                    return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
-            except Error as error:
-                if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
-                    raise
-                self._slot_loop = ""  # It has ended while the slot was idle.
-
-    async def _loop_of_slot(self) -> str | None:
-        if self.slot and not self._slot_loop:
-            self._slot_loop, self.nonce = await self.slot.take_loop()
-        return self._slot_loop or None
-
-    async def _send(self, request: Request) -> None:
-        """Keep a request that may have been granted something, so that `close` can find out."""
-        try:
-            await self._request(request)
-        except UnknownOutcome as error:
-            self._unanswered = replace(request, key=error.idempotency_key)
-            raise
-
-    async def _wait(self, wait: float) -> None:
-        await self._open_loop()
-        request = replace(post(self.route, **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
-
-        def let_it_arrive() -> None:
-            if not limit.expired():
-                limit.reschedule(None)
-
-        try:
-            # After a failover the board may begin the wait anew.
-            async with asyncio.timeout(wait + PARTING_TIME) as limit:
-                await self._request(replace(request, on_arriving=let_it_arrive))
-        except TimeoutError:
-            await self._close_loop()
-            self.answer = {"outcome": "timeout"}
-        if self.holds:
-            self._loop = ""  # It expires after its leases, which may be handed to another process.
-
-    async def _request(self, request: Request) -> None:
-        sent = now()
-        self.answer = await self.session.send(request)
-        if self.answer["outcome"] == "ok":
-            self.holds = [self._hold(grant, sent) for grant in self.answer.get("results", [self.answer])]
-
-    def _hold(self, grant: Object, sent: float) -> Hold:
-        hold = Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
-        hold.slot = self.slot.number if self.slot else None
-        self.session.endings.watch(hold)
-        return hold
-
-    def _release(self, hold: Hold, cause: BaseException | None) -> Request:
-        grant = hold.grant
-        path = f"claims/{grant['lease']}"
-        if cause is not None and (delay := postponement(cause)) is not None:
-            is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
-            if is_lock or self._refused_delay:
-                return post(f"{path}/release", refund=True)
-            return release_for(hold.journal, cause, delay)
-        if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
-            cause = None
-        if self.delivered and cause is not None and hold.is_hopeless(cause) and is_posted(grant):
-            return post(f"{path}/fail", reason=failure_reason(hold, cause), park=True)
-        if self.delivered and cause is not None and not is_interruption(cause):
-            return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
-        return post(f"{path}/release", refund=cause is not None or not self.delivered)
-
-    async def _end(self, hold: Hold, cause: BaseException | None) -> None:
-        how = "" if hold.loss() else "given_back"
-        try:
-            with needs_new_node():
-                await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
-        except Error as error:
-            if error.code != "not_active" or postponement(cause) is None or self._refused_delay:
-                raise
-            self._refused_delay = error
-            await self._end(hold, cause)
-
-    async def _open_loop(self) -> None:
-        self._loop = self._loop or await self._loop_of_slot() or ""
-        if not self._loop:
-            self._loop = (await self.session.send(post("loops", nonce=secrets.token_hex(12), label="claim")))["loop"]
-
-    async def _close_loop(self) -> None:
-        """Closing ends the loop's waits and leases, but only a release refunds the attempt."""
-        if not self._loop:
-            return
-        try:
-            for row in (await self.session.send(get(f"loops/{self._loop}")))["claims"]:
-                if "lease" in row:
-                    with suppress(LeaseLost):
-                        await self.session.send(post(f"claims/{row['lease']}/release", refund=True))
-            await self.session.send(Request("DELETE", f"loops/{self._loop}"))
-        except Error as error:
-            if error.code not in ("loop_ended", "not_found"):
-                raise
-        self._loop = self._slot_loop = ""
-
-    async def close(self, cause: BaseException | None) -> None:
-        async with self._closing:
-            await self._settle(cause)
-        for hold in self.holds:
-            hold.close_journal()
-            if hold.workspace.close():
-                await in_thread(hold.remove_workspace)
-        if not self.slot:  # A worker's last words go with its next report.
-            await self.session.reporter.flush(PARTING_TIME, [hold.journal for hold in self.holds])
-        elif loop := self._slot_loop:
-            self._slot_loop = ""
-            in_doubt = self.left_leases or self._unanswered or self._loop or self.was_agent
-            if self.was_agent and not self.needs_loop:
-                await self.slot.presence.end_loop(loop)
-            else:
-                self.slot.put_back(loop, self.nonce, empty=not in_doubt and all(hold.settled for hold in self.holds))
-
-    async def _settle(self, cause: BaseException | None) -> None:
-        if self._asking:
-            await asyncio.gather(self._asking, return_exceptions=True)
-        for hold in self.holds:
-            await hold.stop()
-        deadline = now() + CLEANUP_TIME
-        while True:
-            try:
-                return await self._give_back(cause)
-            except Error as error:
-                if not isinstance(error, Unavailable | RateLimited) or now() > deadline:
-                    log.warning("a lease could not be given back, and will expire instead: %s", error)
-                    return
-            await asyncio.sleep(1)
-
-    async def abandon(self, cause: BaseException) -> None:
-        """Give the leases back while their work goes on in another thread, which then finds them lost."""
-        for hold in self.holds:
-            await hold.give_up()
-            if not hold.ended:
-                hold.log_cause(cause)
-        await self.close(cause)
-
-    async def _learn_grants(self) -> None:
-        if self._unanswered:
-            with suppress(LeaseLost):
-                await self._request(self._unanswered)
-            self._unanswered = None
-
-    async def _give_back(self, cause: BaseException | None) -> None:
-        await self._learn_grants()
-        for hold in self.holds:
-            if not (hold.ended or hold.reported or hold.halt()):  # The board fails an overdue attempt within a second.
-                try:
-                    await self._end(hold, cause)
-                except LeaseLost as error:
-                    if not hold.ended_elsewhere:
-                        self._refused_release = error
-        await self._close_loop()
-
-
-class ChainedClaim(Claim):
-    """A claim by pattern, whose lease is replaced by the next item's with each completion."""
-
-    async def complete(self, request: Request) -> None:
-        self._asking = asyncio.create_task(self._send(request))
-        await asyncio.shield(self._asking)  # `close` needs the answer.
-
-    async def _request(self, request: Request) -> None:
-        if not request.path.endswith("/complete"):
-            return await super()._request(request)
-        sent = now()
-        try:
-            answer = await self.holds[0].finish(request, "done")
-        except Error as error:
-            if not isinstance(error, Unavailable | RateLimited):
-                self._unanswered = None
-            raise
-        self._unanswered = None
-        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
-            raise Error(answer)
-        if "lease" in answer.get("claim", {}):
-            self.holds = [self._hold(answer["claim"], sent)]
-
-
-class AdoptedClaim(Claim):
-    """A lease that was claimed elsewhere. Its body is the handle."""
-
-    async def _ask(self) -> None:
-        sent = now()
-        answer = await self.session.send(replace(post(f"claims/{self.body['lease']}/heartbeat"), key=""))
-        self.answer = {"ttl_ms": answer["expires_in_ms"], **answer, **self.body}
-        printed = await self._printed()
-        self.holds = [hold := self._hold(self.answer, sent)]
-        hold.adopted = True
-        hold.journal.continue_at(printed)
-
-    async def _printed(self) -> int:
-        """The log goes on where the earlier holder has left it."""
-        request = get("logs", key=self.answer["key"], generation=self.answer["generation"], raw=True)
-        try:
-            return int((await self.session.send(request))["next_stderr"])
-        except (Unavailable, RateLimited):
-            raise
-        except Error:  # The node is older, or the caller may not read the log.
-            return 0
-
-
-class BorrowedClaim(Claim):
-    """The lease of the `raftboard work` or `run` that started this process, which renews and ends it."""
-
-    def __init__(self, session: Session, grant: Object) -> None:
-        super().__init__(session)
-        self.answer = grant
-
-    async def acquire(self, wait: float = 0) -> None:
-        self.holds = [self._hold(self.answer, now())]
-        self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
-        self.holds[0].journal.to_stderr = True
-        await self.holds[0].renew()  # This proves that the lease lives.
-
-    async def _settle(self, cause: BaseException | None) -> None:
-        # The exception would otherwise only fail the attempt, by the exit status.
-        excused = postponement(cause) is not None or any(hold.is_unfit(cause) for hold in self.holds)
-        if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
-            return await super()._settle(cause)
-        for hold in self.holds:
-            await hold.stop()

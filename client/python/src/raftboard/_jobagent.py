@@ -8,8 +8,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
+from ._claiming import Claim
 from ._errors import Error, is_unknown_to_node
-from ._holding import Claim, Hold
+from ._holding import Hold
 from ._origin import holds_behind
 from ._records import Object
 from ._session import Request, Session, get

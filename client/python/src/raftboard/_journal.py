@@ -11,18 +11,15 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ._capture import printing_to
 from ._causes import describe, is_clean_exit, job_traceback
-from ._config import setting
-from ._engine import now
+from ._config import Config, setting
+from ._engine import Engine, now
 from ._masking import masked, secrets_in_environment, settled
 from ._records import Object, given
 from ._redraw import Rows
-
-if TYPE_CHECKING:
-    from ._session import Session
 
 TAIL_BYTES = 32 << 10
 MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
@@ -40,10 +37,20 @@ class Report:
     changes: int
 
 
+class Sender(Protocol):
+    """What a journal needs of its session."""
+
+    config: Config
+    engine: Engine
+    token: str
+
+    def report_soon(self, journal: "Journal") -> None: ...
+
+
 class Journal:
     """The board takes output by its offset, so any report may be sent twice."""
 
-    def __init__(self, session: "Session", grant: Object) -> None:
+    def __init__(self, session: Sender, grant: Object) -> None:
         self._session, self._grant = session, grant
         self.to_stderr = False  # The worker that started this process keeps the log.
         self.keeps_output = False  # This machine has output of the job that could not be stored.
@@ -221,7 +228,7 @@ class Journal:
                     other._changes += 1
                 other._announce()
         if self.has_news:
-            self._session.reporter.add(self)
+            self._session.report_soon(self)
 
     @property
     def unsent_bytes(self) -> int:

@@ -4,9 +4,10 @@ import asyncio
 import math
 from dataclasses import replace
 
+from ._claiming import Claim
 from ._engine import PARTING_TIME
 from ._errors import Error, LeaseLost
-from ._holding import Claim, Hold, holds_of
+from ._holding import Hold, holds_of
 from ._paths import Paths, cleaned, path_list
 from ._records import Object, millis
 from ._session import Session, post

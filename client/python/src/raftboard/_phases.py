@@ -5,9 +5,10 @@ from dataclasses import replace
 from typing import Any, Literal
 
 from ._block import claim_block
+from ._claiming import Claim
 from ._client import Client
 from ._engine import now
-from ._holding import Claim, Hold
+from ._holding import Hold
 from ._lease import AsyncGrant
 from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
 from ._session import Request, Session, get, post

@@ -8,12 +8,13 @@ from typing import Any
 from ._backlog import Item, Posted, item_json, prepare
 from ._block import claim_block
 from ._causes import StopWork
+from ._claiming import AdoptedClaim, BorrowedClaim, Claim
 from ._client import Client
 from ._config import setting
 from ._disk import Attach
 from ._engine import backoff, now
 from ._errors import Error, NotDone, NotFound, UnknownOutcome, needs_new_node
-from ._holding import AdoptedClaim, BorrowedClaim, Claim, writes_under
+from ._holding import writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
@@ -21,8 +22,9 @@ from ._records import Object, Result, Step, encode, millis
 from ._room import check_backlog
 from ._rules import Counts
 from ._session import Request, get
+from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
-from ._worker import Flag, Worker, WorkSummary
+from ._worker import Flag, Worker
 
 
 class QueueCalls(Client):
@@ -235,7 +237,8 @@ class QueueCalls(Client):
         That needs CPython, and like Ctrl-C it may leave shared data half changed. A cancelled async job
         keeps its slot until it returns.
 
-        A worker that fails several items in a row backs off if another does better, or with `back_off_alone`.
+        A worker that fails several items in a row backs off during its ride-out, and while another does better.
+        With `back_off_alone`, it keeps backing off until a job succeeds.
         While all workers fail, last attempts wait for `ride_out` seconds. By default they wait for as long as this
         worker has been succeeding, with `until_empty` a tenth of that, and at most 30 minutes.
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.

@@ -19,6 +19,7 @@ from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
 from ._grants import announced_leases, restore_values
 from ._http import ClientRefused, Node
+from ._journal import Journal
 from ._lanes import Lane
 from ._origin import item_behind, job_behind
 from ._pin import check_cluster
@@ -158,6 +159,9 @@ class Session:
     async def _ask_endings(self, handles: list[str]) -> Object:
         """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
         return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
+
+    def report_soon(self, journal: Journal) -> None:
+        self.reporter.add(journal)
 
     async def _send_reports(self, reports: list[Object]) -> Object:
         return await self.send(Request("POST", "claims/report", encode({"reports": reports}), key=""))

@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import chain, count
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -22,12 +22,13 @@ from ._causes import (
     lacks_store,
     postponement,
 )
+from ._claiming import MAX_WAIT, ChainedClaim, Claim
 from ._client import Client
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._feeders import TriggerWait
 from ._filecache import FileCache
-from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, warn_of_inputs, with_reason, writes_under
+from ._holding import Hold, warn_of_inputs, with_reason, writes_under
 from ._jobagent import as_agent
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._lease import AsyncLease
@@ -38,6 +39,7 @@ from ._records import Object, encode, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
+from ._summary import Stuck, WorkSummary, counted_as, stuck_error
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
@@ -49,60 +51,14 @@ RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded 
 C = TypeVar("C", bound=Claim)
 
 
-class Stuck(Error):
-    """Only items remain that are parked, or blocked until somebody acts. `json["parked"]` lists up to ten causes."""
-
-    summary: "WorkSummary"  # What `work` would have returned.
-
-
 class Flag(Protocol):
     """An Event of threading, asyncio or multiprocessing."""
 
     def is_set(self) -> bool: ...
 
 
-@dataclass(frozen=True)
-class WorkSummary:
-    """The attempts of one call of `work`, by how they ended. `failed` includes parked items and overdue jobs.
-
-    With `until_empty`, the last two count what the queue had at the end, whoever had worked on it.
-    """
-
-    done: int = 0
-    failed: int = 0
-    given_back: int = 0
-    detached: int = 0
-    lost: int = 0
-    cancelled: int = 0
-    postponed: int = 0
-    cancelled_in_queue: int = field(default=0, compare=False)
-    for_others: int = field(default=0, compare=False)
-
-
 def passes(error: Error) -> bool:
     return isinstance(error, Unavailable | RateLimited) or error.code == "limit_leases"
-
-
-def _ending(hold: Hold) -> str:
-    """Name the count of WorkSummary to which an attempt belongs."""
-    return (
-        hold.ended
-        or hold.ended_elsewhere
-        or {"cancelled": "cancelled", "time_limit": "failed"}.get(hold.halt(), "lost")
-    )
-
-
-def _stuck(pattern: str, queue: Queue) -> Stuck:
-    steps = {
-        "parked": "fix the cause, and put {} back with board.retry",
-        "cancelled": 'put {} back with board.retry(status="cancelled"), '
-        "or give up what needs it with board.cancel(dependents=True)",
-        "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
-    }
-    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
-    hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
-    message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
-    return Stuck.make("stuck", message, hint, **queue.json)
 
 
 def some(keys: Iterable[str]) -> str:
@@ -315,7 +271,7 @@ class BaseWorker(ABC, Generic[C]):
                 claim.needs_loop |= not (hold.settled or hold.ended_elsewhere or hold.halt() == "cancelled")
                 self._presence.backing_off &= hold.ended != "done"
             with self._counting:
-                self._counts.update(map(_ending, holds))
+                self._counts.update(map(counted_as, holds))
 
     def _chains(self, claim: Claim) -> bool:
         """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
@@ -352,7 +308,7 @@ class BaseWorker(ABC, Generic[C]):
         self._stopped = True
         self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
         if queue.counts["parked"] or queue.stuck:
-            self._error = self._error or _stuck(self.pattern, queue)
+            self._error = self._error or stuck_error(self.pattern, queue)
 
     async def _deliver_kept(self, lease: AsyncLease) -> bool:
         """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
@@ -384,7 +340,7 @@ class BaseWorker(ABC, Generic[C]):
         except LeaseLost as error:  # As at a time limit.
             loss = error
         for hold in holds:
-            if _ending(hold) == "failed":
+            if counted_as(hold) == "failed":
                 await store_failed(hold, self.client._run, self.keep_failed)
         if loss:
             raise loss

@@ -1,0 +1,53 @@
+"""What a worker returns or raises when it ends."""
+
+from dataclasses import dataclass, field
+
+from ._errors import Error
+from ._holding import Hold
+from ._rules import Queue
+
+
+class Stuck(Error):
+    """Only items remain that are parked, or blocked until somebody acts. `json["parked"]` lists up to ten causes."""
+
+    summary: "WorkSummary"  # What `work` would have returned.
+
+
+@dataclass(frozen=True)
+class WorkSummary:
+    """The attempts of one call of `work`, by how they ended. `failed` includes parked items and overdue jobs.
+
+    With `until_empty`, the last two count what the queue had at the end, whoever had worked on it.
+    """
+
+    done: int = 0
+    failed: int = 0
+    given_back: int = 0
+    detached: int = 0
+    lost: int = 0
+    cancelled: int = 0
+    postponed: int = 0
+    cancelled_in_queue: int = field(default=0, compare=False)
+    for_others: int = field(default=0, compare=False)
+
+
+def counted_as(hold: Hold) -> str:
+    """Name the count of WorkSummary to which an attempt belongs."""
+    return (
+        hold.ended
+        or hold.ended_elsewhere
+        or {"cancelled": "cancelled", "time_limit": "failed"}.get(hold.halt(), "lost")
+    )
+
+
+def stuck_error(pattern: str, queue: Queue) -> Stuck:
+    steps = {
+        "parked": "fix the cause, and put {} back with board.retry",
+        "cancelled": 'put {} back with board.retry(status="cancelled"), '
+        "or give up what needs it with board.cancel(dependents=True)",
+        "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
+    }
+    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
+    hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
+    message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
+    return Stuck.make("stuck", message, hint, **queue.json)
