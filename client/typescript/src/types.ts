@@ -185,6 +185,8 @@ export interface WorkOptions {
   timeLimitMs?: number;
   /** How long last attempts wait while all workers fail. */
   rideOutMs?: number;
+  /** Keeps backing off after the ride-out, until a job succeeds, even if no other worker does better. */
+  backOffAlone?: boolean;
   /** Drains the worker: running jobs finish, and no new one starts. */
   signal?: AbortSignal;
   /** With false, the worker leaves SIGTERM and SIGINT to your program. */

@@ -170,9 +170,10 @@ export class Worker {
   }
 
   async #openLoop(nonce: string, call: Call, slot?: number): Promise<string> {
-    const { concurrency, rideOutMs, untilEmpty } = this.options;
+    const { concurrency, rideOutMs, backOffAlone, untilEmpty } = this.options;
     const host = hostname().replace(/[^\w.-]/g, "-");
-    const where = { host: host.slice(0, 64), pid: process.pid, worker_id: this.#id, pattern: this.pattern, slot };
+    const worker = { worker_id: this.#id, pattern: this.pattern, backs_off_alone: backOffAlone };
+    const where = { host: host.slice(0, 64), pid: process.pid, slot, ...worker };
     const policy = { slots: concurrency ?? 1, ride_out_ms: rideOutMs, until_empty: untilEmpty, draining: this.#draining.aborted };
     const open = async (process: Answer) =>
       (await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process } })).loop;

@@ -32,6 +32,16 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.deepEqual((await resultsOf(board))[0]?.result, [4, 4, 4, 0, 0, 0]);
   });
 
+  test("with backOffAlone, a lone worker backs off although it has no ride-out", async () => {
+    const { board, command } = await withItems(..."abcdefghijklmnopqrst");
+    const stop = new AbortController();
+    const options = { ...quickly, maxAttempts: 1, rideOutMs: 0, backOffAlone: true, signal: stop.signal };
+    const working = board.work("claims/*", () => Promise.reject(new Error("down")), options);
+    await until(async () => /backs off/.test(await command("who")));
+    stop.abort();
+    assert.ok((await working).failed < 20);
+  });
+
   test("a step returns what a later attempt sees, and does not start after a cancel", async () => {
     const { board, command } = await withItems("a");
     const seen: unknown[] = [];
