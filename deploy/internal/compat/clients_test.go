@@ -39,7 +39,7 @@ func (c *cluster) newOperations() (errs []error) {
 		2: {Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/z-enqueued", Value: []byte("1"), DelayMs: 1}}}}},
 		3: {Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/z-limited", MaxAttempts: 2}}},
 		4: {Op: &boardpb.Command_TriggerAdd{TriggerAdd: &boardpb.TriggerAdd{Name: "z", On: "claims/z-*", Post: "claims/zz-", Existing: true}}},
-		5: nil,
+		5: {Op: &boardpb.Command_TriggerAdd{TriggerAdd: &boardpb.TriggerAdd{Name: "z-stalled", On: "claims/z-*", Post: "claims/zs-", Event: boardpb.TriggerEvent_TRIGGER_EVENT_STALLED}}},
 	}
 	for level := oldLevel() + 1; level <= fsm.MaxLevel; level++ {
 		command, listed := commands[level]
