@@ -50,6 +50,13 @@ def claim_by_mcp(curl, options):
     return claim
 
 
+def test_the_worker_of_the_readme_can_run_twice(node):
+    program = re.search(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    environment = os.environ | {"PYTHONPATH": "client/python/src", "RAFTBOARD_URL": node.urls[0], "no_proxy": "*"}
+    for _ in range(2):
+        assert output(sys.executable, "-c", program, cwd=ROOT, env=environment, check=True) == "3\n"
+
+
 def test_the_readme_connects_an_agent_in_three_ways(binary, node, tmp_path):
     script = re.search(r"\n(raftboard mcp config.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
     assert "localhost:8972" in script
