@@ -137,6 +137,12 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/phases.md":          `defined analysis`,
 		"docs/transcript.md":      `msg:2`,
 		"docs/files.md":           `not_seen`,
+		"docs/agents.md":          `findings/api@1 by scout`,
+		"docs/mcp.md":             `settings.local.json now has.*updated .mcp.json`,
+		"docs/backlog.md":         `cancelled 2 items.*purged 2 items`,
+		"docs/concepts.md":        `posted claims/fruit.*done 1 `,
+		"docs/queue.md":           `purged 5 items`,
+		"docs/workers.md":         `work exited with 4`,
 		"docs/locks.md":           `src/parser is locked by ann`,
 		"docs/messages.md":        `message 3 from bob.*sent message 4`,
 	} {
