@@ -61,7 +61,7 @@ func TestRaftboardAlonePrintsOneScreen(t *testing.T) {
 	t.Parallel()
 	out, _, status := raftboard(t, t.TempDir(), nil)
 	// The command line and the next prompt take two of the 24 lines.
-	if !regexp.MustCompile(`^(.{0,80}\n){1,22}$`).MatchString(out) || status != 0 {
+	if regexp.MustCompile(`.{81}`).MatchString(out) || strings.Count(out, "\n") > 22 || status != 0 {
 		t.Errorf("exit code %d, or this does not fit 80 columns and 22 lines:\n%s", status, out)
 	}
 	if !regexp.MustCompile(`(?s)raftboard dev.*raftboard work .*\n  results .*raftboard --help`).MatchString(out) {
@@ -69,9 +69,16 @@ func TestRaftboardAlonePrintsOneScreen(t *testing.T) {
 	}
 }
 
-func TestLogWithAKeySuggestsLogs(t *testing.T) {
+func TestAWrongCommandSuggestsTheOneThatWasMeant(t *testing.T) {
 	t.Parallel()
-	for line, want := range map[string]string{"log claims/a": "raftboard logs?", "log -f claims/a": "raftboard logs?", "log covert": "raftboard log convert?", "node claims/a": "raftboard node --help"} {
+	for line, want := range map[string]string{
+		"log claims/a":      "raftboard logs?",
+		"log -f claims/a":   "raftboard logs?",
+		"log claims/a -b c": "raftboard logs?",
+		"log --data-dir d":  "raftboard log --help",
+		"log covert":        "raftboard log convert?",
+		"-b d wrk":          "raftboard work?",
+	} {
 		if _, said, status := raftboard(t, t.TempDir(), nil, strings.Fields(line)...); status != 2 || !strings.Contains(said, "hint: "+want) {
 			t.Errorf("%s exits with %d and says %q, want 2 and the hint %q", line, status, said, want)
 		}

@@ -72,7 +72,7 @@ raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
 			return a.console.PrintResult(r, r.GetFile().GetText())
 		}})
 	c.Flags().DurationVar(&long, "for", client.MaxNewsWait, "wait at most this long, capped by the board's max_file_wait_ms; 0 answers at once")
-	c.Flags().Uint64Var(&after, "after", 0, "report changes after this rev, or from now with 0 (default: all that the loop has not seen since it opened)")
+	c.Flags().Uint64Var(&after, "after", 0, "report changes other than to files after this rev, or from now with 0 (default: all that the loop has not seen since it opened)")
 	c.Flags().BoolVar(&stay, "stay", false, "keep waiting even when nobody is at work")
 	return c
 }

@@ -321,7 +321,11 @@ raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**
 			}
 			a.noteUnchangedTwins(settings, args)
 			return a.admin(ctx, "changed the settings of board "+a.g.Board, func(c *client.Client) (*boardpb.Result, error) {
-				return c.SetBoard(ctx, a.g.Board, settings, answer.GetHead().GetSettingsVersion())
+				r, err := c.SetBoard(ctx, a.g.Board, settings, answer.GetHead().GetSettingsVersion())
+				if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
+					a.warnOfRemovedNamespaces(ctx, settings)
+				}
+				return r, err
 			})
 		}})
 	c.Flags().StringVar(&schema, "schema", "", "replace all namespaces and limits with this JSON or YAML file, or - for standard input")

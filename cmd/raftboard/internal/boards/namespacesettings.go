@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -121,6 +122,19 @@ func (a *app) noteUnchangedTwins(s *boardpb.BoardSettings, args []string) {
 		hasTwin := slices.ContainsFunc(s.Namespaces, func(ns *boardpb.Namespace) bool { return ns.GetPattern() == pattern+"/**" })
 		if isNumber && hasTwin {
 			a.console.Warn("note: %s is one level, so nested keys keep their %s; '%s*:%s' changes both", pattern, name, pattern, setting)
+		}
+	}
+}
+
+// warnOfRemovedNamespaces names the default namespaces that the board has dropped because a new one overlaps them.
+func (a *app) warnOfRemovedNamespaces(ctx context.Context, sent *boardpb.BoardSettings) {
+	now, err := a.remote.Describe(ctx)
+	if err != nil { // the settings are changed, so an error would mislead
+		return
+	}
+	for _, ns := range sent.Namespaces {
+		if !slices.ContainsFunc(now.GetHead().GetSettings().GetNamespaces(), func(kept *boardpb.Namespace) bool { return kept.Pattern == ns.Pattern }) {
+			a.console.Suggest("warning: the default namespace {word $pattern} was removed, because yours overlaps it; {schema} lists the keys that you can write", ns.Pattern)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -37,7 +36,7 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 	}
 	for distance := 1; distance <= 2; distance++ { // the nearest first
 		cmd.SuggestionsMinimumDistance = distance
-		for _, arg := range args {
+		for _, arg := range cmd.Flags().Args() {
 			if near := cmd.SuggestionsFor(arg); len(near) > 0 {
 				return cmd.CommandPath() + " " + slices.Min(near) + "?"
 			}
@@ -50,26 +49,36 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 			}
 		}
 	}
-	return cmp.Or(pluralHint(cmd), cmd.CommandPath()+" --help")
+	if plural := pluralOf(cmd); plural != nil {
+		return plural.CommandPath() + "?"
+	}
+	return cmd.CommandPath() + " --help"
 }
 
-// pluralHint leads from a group of commands to the command with the same name and an s, as from log to logs, or is "".
-func pluralHint(group *cobra.Command) string {
+// pluralOf returns the command that has the name of a group of commands and an s, as logs for log, or nil.
+func pluralOf(group *cobra.Command) *cobra.Command {
 	for _, c := range group.Root().Commands() {
 		if cli.OnlyGroups(group) && c.CommandPath() == group.CommandPath()+"s" {
-			return c.CommandPath() + "?"
+			return c
 		}
 	}
-	return ""
+	return nil
 }
 
 // FlagError leads to the flag that was meant.
 func FlagError(cmd *cobra.Command, err error) error {
-	hint := cmp.Or(pluralHint(cmd), cmd.CommandPath()+" --help   (values that begin with - come after --)")
+	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
 	if typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
 		if meant := meantFlag(cmd, typed); meant != "" {
 			hint = meant + "?   " + cmd.CommandPath() + " --help"
 		}
+	}
+	if unknown, is := errors.AsType[*pflag.NotExistError](err); is && pluralOf(cmd) != nil {
+		pluralOf(cmd).Flags().VisitAll(func(f *pflag.Flag) {
+			if name := unknown.GetSpecifiedName(); name == f.Name || name == f.Shorthand {
+				hint = cmd.CommandPath() + "s?"
+			}
+		})
 	}
 	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is && bad.GetFlag().Value.Type() == "duration" {
 		hint = "give --" + bad.GetFlag().Name + " a number with a unit, such as 30s, 5m or 2h"

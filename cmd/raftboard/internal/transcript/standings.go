@@ -58,7 +58,7 @@ raftboard transcript standings`,
 			if err != nil {
 				return cli.Refused(err)
 			}
-			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic",
+			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic in the latest messages; --window looks further back",
 				Columns: render.Cols("TOPIC", "SUPPORTERS", "WEIGHT", "REFUTED BY", "STATE")}}
 			for _, s := range got.GetStandings() {
 				state := "open"

@@ -126,7 +126,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			}
 			switch {
 			case runner.Prompt && !runner.RequireFinish:
-				return exitcode.Usagef("add --require-finish", "--prompt tells an agent to complete its item itself")
+				return exitcode.Usagef("add --require-finish", "--prompt needs --require-finish, because the prompt tells the agent to complete its item itself")
 			case runner.Instruction != "" && !runner.Prompt:
 				return exitcode.Usagef("give --require-finish, and leave --prompt on", "--instruction is a part of an agent's prompt")
 			case runner.Text && runner.RequireFinish:
