@@ -133,7 +133,7 @@ func (b *Board) applyOnce(ctx context.Context, cmd *boardpb.Command) (*boardpb.R
 	if err != nil {
 		return nil, err
 	}
-	return b.c.strict(refusal(ans.result))
+	return b.c.strict(refusal(explainUnknownEvent(cmd, ans.result)))
 }
 
 // submitKeyed sends a command under an idempotency key. A board takes so many of them an hour from one

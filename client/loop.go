@@ -143,7 +143,7 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 	if err != nil {
 		return nil, err
 	}
-	return l.c.strict(refusal(ans.result))
+	return l.c.strict(refusal(explainUnknownEvent(cmd, ans.result)))
 }
 
 // submit sends a command under the loop's next seq; work is the context whose end lets

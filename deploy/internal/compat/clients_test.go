@@ -85,6 +85,10 @@ func TestReleasedNodesRefuseWhatIsNewWithAdvice(t *testing.T) {
 	t.Parallel()
 	old := startCluster(t, 1, oldBinary)
 	old.wantNewOperationsRefused("upgrade the nodes")
+	if oldLevel() < 5 { // a command without a loop takes another way through the client
+		_, err := old.board().AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "z", On: "claims/z-*", Post: "claims/zs-", Event: boardpb.TriggerEvent_TRIGGER_EVENT_STALLED})
+		wantNotActive(t, err, "upgrade the nodes")
+	}
 	if _, _, err := old.board().Queue(t.Context(), "claims/*", client.ReadOptions{}); oldLevel() == 1 {
 		wantNotActive(t, err, "upgrade the nodes")
 	} else {
