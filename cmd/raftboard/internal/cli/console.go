@@ -120,7 +120,9 @@ func (con *Console) SafeErr() io.Writer { return render.Document(con.Stderr, tru
 // PrintWrite prints the answer to a change of one key.
 func (con *Console) PrintWrite(did string, cmd *boardpb.Command, r *boardpb.Result) error {
 	text := fmt.Sprintf("%s %s  version %d  rev %d", did, r.GetKey(), r.GetVersion(), r.GetRev())
-	if claim := forClaimOf(cmd); claim != nil && r.GetDuplicateOf() == "" {
+	if r.GetDuplicateOf() != "" {
+		text += "  nothing was added, because that version has an equal value"
+	} else if claim := forClaimOf(cmd); claim != nil {
 		text += "  partial work on " + claim.Key
 	}
 	if r.GetLate() {
