@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/keyset"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
@@ -146,7 +147,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		return err
 	}
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
-		if ns.GetMode() != boardpb.Mode_MODE_LEASED && cli.Matches(ns.GetPattern(), item.Key) {
+		if ns.GetMode() != boardpb.Mode_MODE_LEASED && keyset.Match(ns.GetPattern(), item.Key) {
 			return a.notLeased(ns)
 		}
 	}

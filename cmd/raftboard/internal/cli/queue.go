@@ -8,17 +8,10 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
-
-// Matches reports whether a pattern is valid and matches the key.
-func Matches(pattern, key string) bool {
-	p, why := state.ParsePattern(pattern)
-	return why == "" && p.Match(key)
-}
 
 // HeldBackText words the reason for which a rule allows no grant, or is "".
 func HeldBackText(cause, rule string) string {

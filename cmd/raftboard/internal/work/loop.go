@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/keyset"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -20,7 +21,7 @@ import (
 func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
 	answer, _ := a.remote.Describe(ctx) // the claim itself reports a failure
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
-		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || cli.Matches(ns.GetPattern(), key+pattern)) {
+		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || keyset.Match(ns.GetPattern(), key+pattern)) {
 			return time.Duration(ns.GetLeaseMs()) * time.Millisecond
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/keys/keyset"
 )
 
 // explainStuck names the items that keep a queue from finishing, and the next step for each kind of them.
@@ -24,7 +25,7 @@ func (a *app) explainStuck(e *client.StuckError) error {
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	if len(parked) > 0 || e.Parked > 0 {
 		pattern := e.Pattern
-		if slices.ContainsFunc(parked, func(key string) bool { return !cli.Matches(e.Pattern, key) }) { // a prerequisite from another queue
+		if slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) }) { // a prerequisite from another queue
 			pattern = "PATTERN"
 		}
 		retry := pattern
