@@ -26,8 +26,12 @@ import (
 func TestANightOfEightHours(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const redBudget = 1_000_000
-		sizes := map[string]int{"red": 1200, "blue": 1700}
+		redBudget, sizes := 1_000_000.0, map[string]int{"red": 1200, "blue": 1700}
+		outage, morning := 2*time.Hour, 8*time.Hour
+		if raceEnabled { // the same events come closer together, because the detector would need most of an hour
+			redBudget, sizes = 150_000, map[string]int{"red": 180, "blue": 200}
+			outage, morning = 16*time.Minute, 100*time.Minute
+		}
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3, Configure: func(_ int, c *transport.Config) {
 			c.Timing.Commit, c.Timing.Heartbeat, c.Timing.Election = time.Second, 3*time.Second, 3*time.Second // idle messages would take most of the test's time
 		}})
@@ -58,9 +62,9 @@ func TestANightOfEightHours(t *testing.T) {
 			parts, at := strings.Split(strings.TrimPrefix(key, "claims/team-"), "/"), time.Since(began)
 			n, _ := strconv.Atoi(parts[1])
 			switch calls++; {
-			case 2*time.Hour <= at && at < 2*time.Hour+20*time.Minute:
+			case outage <= at && at < outage+20*time.Minute:
 				return 0, errors.New("503")
-			case host == "poor" && at > 30*time.Minute:
+			case host == "poor" && at > outage/4:
 				return 0, client.PauseWorker(5*time.Minute, errors.New("429"))
 			case calls%40 == 0:
 				return 0, client.PauseWorker(5*time.Second, errors.New("429"))
@@ -105,7 +109,7 @@ func TestANightOfEightHours(t *testing.T) {
 			}), nil)
 		})
 
-		for _, at := range []time.Duration{time.Hour, 2*time.Hour + 17*time.Minute} { // the second falls between a notice and the end of its stall
+		for _, at := range []time.Duration{outage / 2, outage + 17*time.Minute} { // the second falls between a notice and the end of its stall
 			time.Sleep(time.Until(began.Add(at)))
 			leader := b.cluster.Leader()
 			t.Logf("node %d is killed after %v", leader, at)
@@ -131,13 +135,13 @@ func TestANightOfEightHours(t *testing.T) {
 			}
 			return spent
 		}
-		time.Sleep(time.Until(began.Add(8 * time.Hour)))
+		time.Sleep(time.Until(began.Add(morning)))
 		check("blue", true)
 		if spent := check("red", false); spent < redBudget || spent > 1.01*redBudget {
 			t.Errorf("red has spent %v", spent)
 		}
 		setBudget("red", 3*redBudget)
-		time.Sleep(time.Hour)
+		time.Sleep(morning / 8)
 		check("red", true)
 		for key, times := range paid {
 			if times > 1 {
