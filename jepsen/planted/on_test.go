@@ -57,7 +57,7 @@ func TestTheEnvironmentSaysWhichBugsAProcessHas(t *testing.T) {
 
 func TestAPanicAtAPointEndsTheProcessWhoeverRecovers(t *testing.T) {
 	said, err := process(t, "FAULT=here:2:panic")
-	if err == nil || strings.Count(said, "passed") != 1 || !strings.Contains(said, "failpoint here, hit 2") {
+	if err == nil || strings.Count(said, "passed") != 1 || !strings.HasSuffix(said, "\npanic: planted: failpoint here, hit 2\n") {
 		t.Errorf("%v: %s", err, said)
 	}
 }

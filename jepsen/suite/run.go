@@ -141,8 +141,11 @@ func finish(ctx context.Context, hand *nemesis.Hand, env workload.Env, work work
 	if work.Watched() {
 		last, err := workload.Pages(ctx, env, "pages")
 		stuck("at the end", err)
+		// A stuck watcher must leave time for the final reads, or they would be blamed too.
+		reaching, stop := context.WithTimeout(ctx, finalsWithin*3/4)
+		defer stop()
 		for _, w := range watchers {
-			w.Reach(ctx, last)
+			w.Reach(reaching, last)
 		}
 	}
 	stuck("at the end", workload.Finals(ctx, env))

@@ -235,10 +235,11 @@ func parseDo(name, text string) (func(int) error, error) {
 	return nil, fmt.Errorf("%q is none of panic, sleep=200ms, wait=PIPE, eio, short, hit", text)
 }
 
-// die panics where nobody recovers, and never comes back: what follows the point is not done.
+// die ends the process as a panic that nobody recovers would. A real panic prints its first line in several writes,
+// so a kill could leave a bare "panic: ", which the harness must report as a fault of the product.
 func die(name string, hit int) {
-	go panic(fmt.Sprintf("planted: failpoint %s, hit %d", name, hit))
-	select {}
+	fmt.Fprintf(os.Stderr, "panic: planted: failpoint %s, hit %d\n", name, hit)
+	os.Exit(2)
 }
 
 // Jumbled is a list in the order in which a map would give it.
