@@ -21,6 +21,7 @@ import (
 // the leaders it met would one day know none that is left. So a client in use asks a node
 // that just spoke to it for the list of members, beside its calls: at first, after a change
 // of leader, after an endpoint failed, and every membersEvery. An idle one asks nothing.
+// From 0.5.0 on, nodes also announce each change on open sessions and watches.
 const (
 	membersEvery   = 10 * time.Second
 	membersAgain   = time.Second      // at the earliest; later each time when no list comes,
@@ -82,6 +83,17 @@ func (e *endpoint) members() (*wirepb.MembersResponse, error) {
 	ctx, cancel := context.WithTimeout(e.c.ctx, membersTimeout)
 	defer cancel()
 	return wirepb.NewClusterClient(e.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
+}
+
+// takeAnnounced takes the list that a node sent unasked, if there is one.
+func (r *router) takeAnnounced(from *endpoint, list *wirepb.MembersResponse) {
+	if list == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	from.health.nodeID = list.NodeId // no answer may have named it yet, and a proxy or alias must count as that member
+	r.take(list)
 }
 
 // take makes the members of a list the endpoints that are asked first. What was learned

@@ -416,3 +416,48 @@ func TestAClientReturnsToItsProxyAtOnceIfNoMemberIsInReach(t *testing.T) {
 		}
 	})
 }
+
+func TestAWaitingClientOutlivesAReplacementOfAllNodesWithinSeconds(t *testing.T) {
+	t.Parallel()
+	for _, silent := range []bool{false, true} {
+		t.Run(fmt.Sprintf("its node falls silent: %v", silent), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
+				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+				defer cancel()
+				op := dial(t, cluster, "op", append(cluster.Addrs(), "127.0.1.4:8970", "127.0.1.5:8970", "127.0.1.6:8970")...)
+				writeOnce(t, op)
+				watch, err := dial(t, cluster, "watcher", cluster.Addr(2)).Board("").Watch(ctx, client.WatchOptions{Patterns: []string{"claims/*"}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				worker := openLoop(t, dial(t, cluster, "worker", cluster.Addr(2)), client.LoopOptions{TTL: time.Hour})
+				var waiting sync.WaitGroup
+				defer waiting.Wait()
+				waiting.Go(func() {
+					if lease, res, err := worker.ClaimNext(ctx, "claims/*", client.ClaimOptions{Wait: 2 * time.Minute}); lease == nil {
+						t.Errorf("the worker got no item: %v, %v", res, err)
+					}
+				})
+				time.Sleep(time.Second)
+
+				replace(t, cluster, op.Cluster(), 0)
+				replace(t, cluster, op.Cluster(), 1)
+				if silent {
+					cluster.Net.SetCut(cluster.Members[2].Host, "watcher", true)
+					cluster.Net.SetCut(cluster.Members[2].Host, "worker", true)
+				}
+				replace(t, cluster, op.Cluster(), 2)
+
+				if _, err := op.Board("").PostAll(ctx, []*boardpb.Item{{Key: "claims/1", Value: []byte("1")}}, client.PostAllOptions{}); err != nil {
+					t.Fatal(err)
+				}
+				for m := (client.Message{}); m.Kind != client.MessageEvent; {
+					if m, err = watch.Next(ctx); err != nil {
+						t.Fatalf("the watcher did not hear of the item: %v", err)
+					}
+				}
+			})
+		})
+	}
+}

@@ -310,6 +310,10 @@ func (s *session) receive() {
 			s.end(err)
 			return
 		}
+		s.ep.c.routes.takeAnnounced(s.ep, resp.Members)
+		for _, next := range resp.More {
+			s.ep.c.routes.takeAnnounced(s.ep, next.Members)
+		}
 		bye := s.handOut(resp)
 		if bye != nil {
 			s.ep.drop(s)

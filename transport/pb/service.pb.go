@@ -9269,7 +9269,10 @@ type SessionResponse struct {
 	Packs bool               `protobuf:"varint,21,opt,name=packs,proto3" json:"packs,omitempty"` // id 0, to a first request that says so: requests may come as well
 	// id 0, only to a client that said packs: calls of this session wait for a slow link between the nodes, which is making
 	// progress. The node repeats this several times a second, and extends their timeouts meanwhile.
-	Forwarding    bool `protobuf:"varint,22,opt,name=forwarding,proto3" json:"forwarding,omitempty"`
+	Forwarding bool `protobuf:"varint,22,opt,name=forwarding,proto3" json:"forwarding,omitempty"`
+	// id 0, only to a client that said packs: with packs, and whenever a node joins, leaves or moves.
+	// It holds only cluster_id, node_id, applied, and the id and grpc_addr of each member.
+	Members       *MembersResponse `protobuf:"bytes,23,opt,name=members,proto3" json:"members,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9364,6 +9367,13 @@ func (x *SessionResponse) GetForwarding() bool {
 		return x.Forwarding
 	}
 	return false
+}
+
+func (x *SessionResponse) GetMembers() *MembersResponse {
+	if x != nil {
+		return x.Members
+	}
+	return nil
 }
 
 type isSessionResponse_Answer interface {
@@ -10091,7 +10101,8 @@ func (x *WatchEvent) GetMark() *pb.Mark {
 
 type Bookmark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"`
+	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"`        // nothing up to it is missing
+	Members       *MembersResponse       `protobuf:"bytes,2,opt,name=members,proto3" json:"members,omitempty"` // as in SessionResponse; each change of the members causes a bookmark
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10131,6 +10142,13 @@ func (x *Bookmark) GetRev() uint64 {
 		return x.Rev
 	}
 	return 0
+}
+
+func (x *Bookmark) GetMembers() *MembersResponse {
+	if x != nil {
+		return x.Members
+	}
+	return nil
 }
 
 type ExportRequest struct {
@@ -14026,7 +14044,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vomit_values\x18\x16 \x01(\bR\n" +
 	"omitValuesB\x06\n" +
 	"\x04call\"\b\n" +
-	"\x06Cancel\"\xb2\x02\n" +
+	"\x06Cancel\"\xeb\x02\n" +
 	"\x0fSessionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\aapplied\x18\n" +
@@ -14037,7 +14055,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05packs\x18\x15 \x01(\bR\x05packs\x12\x1e\n" +
 	"\n" +
 	"forwarding\x18\x16 \x01(\bR\n" +
-	"forwardingB\b\n" +
+	"forwarding\x127\n" +
+	"\amembers\x18\x17 \x01(\v2\x1d.raftboard.v1.MembersResponseR\amembersB\b\n" +
 	"\x06answer\"O\n" +
 	"\aGoodbye\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12,\n" +
@@ -14086,9 +14105,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05entry\x18\x02 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x1d\n" +
 	"\n" +
 	"value_gone\x18\x03 \x01(\bR\tvalueGone\x12,\n" +
-	"\x04mark\x18\x04 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"\x1c\n" +
+	"\x04mark\x18\x04 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"U\n" +
 	"\bBookmark\x12\x10\n" +
-	"\x03rev\x18\x01 \x01(\x04R\x03rev\"]\n" +
+	"\x03rev\x18\x01 \x01(\x04R\x03rev\x127\n" +
+	"\amembers\x18\x02 \x01(\v2\x1d.raftboard.v1.MembersResponseR\amembers\"]\n" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12\x14\n" +
@@ -14877,110 +14897,112 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	60,  // 222: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
 	100, // 223: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
 	99,  // 224: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	3,   // 225: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	181, // 226: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	105, // 227: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	212, // 228: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	106, // 229: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	107, // 230: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	109, // 231: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	157, // 232: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	185, // 233: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	101, // 234: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	102, // 235: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	108, // 236: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	221, // 237: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	212, // 238: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	185, // 239: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	112, // 240: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	113, // 241: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	114, // 242: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	236, // 243: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	228, // 244: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	118, // 245: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 246: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	82,  // 247: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	117, // 248: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 249: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	120, // 250: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	119, // 251: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	237, // 252: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	118, // 253: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 254: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	117, // 255: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 256: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	238, // 257: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	239, // 258: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	238, // 259: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 260: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	238, // 261: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 262: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	238, // 263: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	139, // 264: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	238, // 265: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	238, // 266: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 267: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	238, // 268: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	156, // 269: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	146, // 270: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	157, // 271: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 272: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	147, // 273: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	157, // 274: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	118, // 275: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	97,  // 276: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 277: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 278: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	101, // 279: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	103, // 280: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	110, // 281: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	115, // 282: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	121, // 283: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	123, // 284: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	125, // 285: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	127, // 286: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	129, // 287: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	131, // 288: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	133, // 289: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	135, // 290: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	137, // 291: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	140, // 292: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	142, // 293: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	144, // 294: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	146, // 295: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	148, // 296: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	150, // 297: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	154, // 298: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	152, // 299: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	99,  // 300: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 301: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 302: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	102, // 303: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	104, // 304: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	111, // 305: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	116, // 306: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	122, // 307: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	124, // 308: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	126, // 309: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	128, // 310: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	130, // 311: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	132, // 312: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	134, // 313: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	136, // 314: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	138, // 315: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	141, // 316: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	143, // 317: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	145, // 318: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	147, // 319: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	149, // 320: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	151, // 321: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	155, // 322: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	153, // 323: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	300, // [300:324] is the sub-list for method output_type
-	276, // [276:300] is the sub-list for method input_type
-	276, // [276:276] is the sub-list for extension type_name
-	276, // [276:276] is the sub-list for extension extendee
-	0,   // [0:276] is the sub-list for field type_name
+	138, // 225: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 226: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	181, // 227: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	105, // 228: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	212, // 229: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	106, // 230: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	107, // 231: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	109, // 232: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	157, // 233: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	185, // 234: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	101, // 235: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	102, // 236: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	108, // 237: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	221, // 238: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	212, // 239: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	185, // 240: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	138, // 241: raftboard.v1.Bookmark.members:type_name -> raftboard.v1.MembersResponse
+	112, // 242: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	113, // 243: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	114, // 244: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	236, // 245: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	228, // 246: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	118, // 247: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 248: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	82,  // 249: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	117, // 250: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 251: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	120, // 252: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	119, // 253: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	237, // 254: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	118, // 255: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 256: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	117, // 257: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 258: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	238, // 259: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	239, // 260: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	238, // 261: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 262: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	238, // 263: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 264: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	238, // 265: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	139, // 266: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	238, // 267: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	238, // 268: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 269: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	238, // 270: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	156, // 271: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	146, // 272: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	157, // 273: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 274: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	147, // 275: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	157, // 276: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	118, // 277: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	97,  // 278: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 279: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 280: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	101, // 281: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	103, // 282: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	110, // 283: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	115, // 284: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	121, // 285: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	123, // 286: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	125, // 287: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	127, // 288: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	129, // 289: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	131, // 290: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	133, // 291: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	135, // 292: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	137, // 293: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	140, // 294: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	142, // 295: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	144, // 296: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	146, // 297: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	148, // 298: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	150, // 299: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	154, // 300: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	152, // 301: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	99,  // 302: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 303: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 304: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	102, // 305: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	104, // 306: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	111, // 307: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	116, // 308: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	122, // 309: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	124, // 310: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	126, // 311: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	128, // 312: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	130, // 313: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	132, // 314: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	134, // 315: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	136, // 316: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	138, // 317: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	141, // 318: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	143, // 319: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	145, // 320: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	147, // 321: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	149, // 322: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	151, // 323: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	155, // 324: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	153, // 325: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	302, // [302:326] is the sub-list for method output_type
+	278, // [278:302] is the sub-list for method input_type
+	278, // [278:278] is the sub-list for extension type_name
+	278, // [278:278] is the sub-list for extension extendee
+	0,   // [0:278] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

@@ -43,6 +43,7 @@ type session struct {
 	packs  bool // the client takes several answers in one message
 
 	knowsAttachments bool
+	membersChanged   <-chan struct{} // nil unless the client said packs
 
 	asks     *asks
 	gets     []*ask // reads that wait for the next fence
@@ -119,6 +120,8 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			c.takeAll(ctx, request, leaving)
 		case answer := <-c.answers:
 			c.finish(answer)
+		case <-c.membersChanged:
+			c.ready = append(c.ready, &wirepb.SessionResponse{Members: c.members()})
 		case <-c.asks.wake:
 		case <-c.asks.late.C:
 			c.waitForLink()
@@ -152,6 +155,13 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 		}
 	}
 	return nil
+}
+
+// members returns the nodes' addresses, and makes the main loop wake at their next change.
+func (c *session) members() *wirepb.MembersResponse {
+	roster := c.Member.Roster()
+	c.membersChanged = roster.Outdated
+	return roster.List
 }
 
 func (c *session) inFlight() int { return len(c.calls) + len(c.asks.out) }
@@ -265,7 +275,7 @@ func saidBy(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *strin
 func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, leaving bool) {
 	if request.Packs {
 		c.packs = true
-		c.ready = append(c.ready, &wirepb.SessionResponse{Packs: true})
+		c.ready = append(c.ready, &wirepb.SessionResponse{Packs: true, Members: c.members()})
 	}
 	now := time.Now()
 	c.take(ctx, now, request, leaving)

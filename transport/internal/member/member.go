@@ -24,6 +24,7 @@ type Local struct {
 
 	Node      atomic.Pointer[node.Node] // nil until this node belongs to a cluster
 	restoring atomic.Pointer[string]    // how far a snapshot was read; nil: none is
+	roster    atomic.Pointer[Roster]
 
 	Leaving  chan struct{} // closed when this node is no longer ready: it will stop
 	Draining chan struct{} // closed when nothing new is let in

@@ -99,10 +99,11 @@ func (b *bell) ring() {
 	close(*b.rung.Swap(&next))
 }
 
-// Run rings until ctx ends.
+// Run rings, and keeps the roster current, until ctx ends.
 func (s *Hub) Run(ctx context.Context, n *node.Node) {
 	for {
 		changed := n.Changed()
+		s.Member.UpdateRoster(n.View())
 		for _, bell := range s.bells.look(n.View()) {
 			runtime.Gosched()
 			bell.ring()

@@ -61,7 +61,8 @@ type watch struct {
 	values  bool
 
 	incarnation string
-	next        uint64 // the lowest rev not yet read
+	next        uint64         // the lowest rev not yet read
+	roster      *member.Roster // of the last bookmark
 
 	send   func(context.Context, *Sending) error
 	cursor atomic.Uint64 // the lowest rev the stream has not taken
@@ -160,7 +161,7 @@ func (s *Hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wire
 	}
 	w := &watch{
 		hub: s, node: n, actor: actor, request: request, name: request.Board, query: query, values: request.IncludeValues,
-		incarnation: b.Incarnation(), next: b.Rev() + 1,
+		incarnation: b.Incarnation(), next: b.Rev() + 1, roster: s.Member.Roster(),
 	}
 	if from, given := request.Start.(*wirepb.WatchRequest_FromRev); given {
 		w.next = max(from.FromRev, 1)
@@ -229,7 +230,7 @@ func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 		return cut
 	}
 	w.subscribe()
-	if cut := w.put(ctx, bookmark(w.next-1)); cut != nil {
+	if cut := w.put(ctx, w.bookmark()); cut != nil {
 		return cut
 	}
 	return w.follow(ctx)
@@ -263,10 +264,14 @@ func (w *watch) follow(ctx context.Context) *boardpb.Result {
 				return cut
 			}
 		case <-idle.C:
-			if cut := w.put(ctx, bookmark(w.next-1)); cut != nil {
+			if cut := w.put(ctx, w.bookmark()); cut != nil {
 				return cut
 			}
 			idle.Reset(bookmarkEvery)
+		case <-w.roster.Outdated:
+			if cut := w.put(ctx, w.bookmark()); cut != nil {
+				return cut
+			}
 		case <-age.C:
 			return w.cut(boardpb.Code_CODE_UNAVAILABLE, "the watch is old; open it anew, so that load spreads")
 		case <-w.hub.Member.Draining:
@@ -450,8 +455,10 @@ func (w *watch) cut(code boardpb.Code, message string) *boardpb.Result {
 	return r
 }
 
-func bookmark(rev uint64) *wirepb.WatchResponse {
-	return &wirepb.WatchResponse{Live: true, Message: &wirepb.WatchResponse_Bookmark{Bookmark: &wirepb.Bookmark{Rev: rev}}}
+func (w *watch) bookmark() *wirepb.WatchResponse {
+	w.roster = w.hub.Member.Roster()
+	return &wirepb.WatchResponse{Live: true,
+		Message: &wirepb.WatchResponse_Bookmark{Bookmark: &wirepb.Bookmark{Rev: w.next - 1, Members: w.roster.List}}}
 }
 
 func cutOf(why *boardpb.Result) *wirepb.WatchResponse {

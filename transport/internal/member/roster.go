@@ -1,0 +1,45 @@
+package member
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// Roster holds the addresses of the cluster's nodes at one moment. Sessions and watches send each new roster to their
+// clients, because a client that only waits would otherwise know no address once its nodes have been replaced.
+type Roster struct {
+	List     *wirepb.MembersResponse // shared by all streams; nil until this node belongs to a cluster
+	Outdated chan struct{}           // closed when there is a newer roster
+
+	nodes []*boardpb.Node // the records that List was made from
+}
+
+// Roster returns the current roster.
+func (m *Local) Roster() *Roster {
+	if m.roster.Load() == nil {
+		m.roster.CompareAndSwap(nil, &Roster{Outdated: make(chan struct{})})
+	}
+	return m.roster.Load()
+}
+
+// UpdateRoster replaces the roster if a node has joined, left or moved. Only one goroutine may call it.
+func (m *Local) UpdateRoster(view *state.View) {
+	old, nodes := m.Roster(), view.Cluster().Nodes
+	if slices.EqualFunc(old.nodes, nodes, func(a, b *boardpb.Node) bool {
+		return a == b || a.Id == b.Id && a.GrpcAddr == b.GrpcAddr && a.Removed == b.Removed
+	}) {
+		return
+	}
+	list := &wirepb.MembersResponse{NodeId: m.Self.Id, Applied: view.Applied()}
+	list.ClusterId, _ = m.Identity()
+	for _, n := range nodes {
+		if !n.Removed {
+			list.Members = append(list.Members, &boardpb.Node{Id: n.Id, GrpcAddr: n.GrpcAddr})
+		}
+	}
+	m.roster.Store(&Roster{List: list, Outdated: make(chan struct{}), nodes: nodes})
+	close(old.Outdated)
+}
